@@ -6,6 +6,7 @@ mod cluster;
 mod commands;
 mod diagnosis;
 mod driver;
+mod input;
 mod loss;
 mod output;
 mod past;

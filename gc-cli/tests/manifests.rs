@@ -260,7 +260,7 @@ fn r7_invalid_manifests_get_one_line() {
         > error: DIR/owners.yaml: the document at line 1 has metadata.ownerReferences that are not a list; begin each reference with -
         > exit status 1
         $ lint DIR/deep.yaml
-        > error: DIR/deep.yaml: line 1: the YAML has more than 128 levels, or its aliases expand to too much data
+        > error: DIR/deep.yaml: line 1: the YAML has more than the limit of 128 levels of nesting
         > exit status 1
         $ lint DIR/cut.json
         > error: DIR/cut.json: it is not valid JSON: EOF while parsing a value at line 2 column 0
@@ -269,7 +269,88 @@ fn r7_invalid_manifests_get_one_line() {
         > error: DIR/no-mark.yaml: it is not text in UTF-8, or in UTF-16 with a byte order mark; save it as UTF-8
         > exit status 1
         $ lint DIR/huge.yaml
-        > error: DIR/huge.yaml: it is larger than the limit of 128 MiB; split it into several files
+        > error: DIR/huge.yaml: it is larger than the limit of 128 MiB; check that this is the right file, or split it into several files
+        > exit status 1
+    "#]]);
+}
+
+#[test]
+fn all_documents_and_files_share_one_budget() {
+    // Each document expands to 30 MB.
+    let aliases = format!("a: &a {}\nb: [{}]\n", "x".repeat(10_000), "*a,".repeat(3_000));
+    let document = config_map("a", "") + &aliases;
+    let directory = Directory::new();
+    directory.write("one.yaml", [&*document; 3].join("---\n"));
+    for name in ["a", "b", "c"] {
+        directory.write(&format!("many/{name}.yaml"), &document);
+    }
+    directory.check(&expect![[r#"
+        $ lint DIR/many/a.yaml
+        > No mistakes were found.
+        > exit status 0
+        $ lint DIR/one.yaml
+        > error: DIR/one.yaml: line 23: aliases expand the YAML by more than the limit of 1000000 keys and values, or 64 MiB of text; use fewer aliases
+        > exit status 1
+        $ lint DIR/many
+        > error: DIR/many/c.yaml: line 7: aliases expand the YAML by more than the limit of 1000000 keys and values, or 64 MiB of text; use fewer aliases
+        > exit status 1
+    "#]]);
+}
+
+/// A ConfigMap in JSON whose objects take 80 times the size of the text.
+fn dense_json() -> String {
+    let dense = [r#"{"a":1}"#; 150_000].join(",");
+    format!(r#"{{"apiVersion":"v1","kind":"ConfigMap","metadata":{{"name":"a"}},"x":[{dense}]}}"#)
+}
+
+#[test]
+fn memory_limit_spares_unused_fields_and_saved_files() {
+    let saved = format!("{}---\n{}", gc_restore::file::header("now"), dense_json());
+    Directory::new().write("dense.json", dense_json()).write("saved.yaml", saved).check(&expect![[r#"
+        $ lint DIR/dense.json
+        > No mistakes were found.
+        > exit status 0
+        $ restore -f DIR/dense.json
+        > error: DIR/dense.json: its objects need more memory than the limit of 32 times the size of the input plus 64 MiB; check that this is the right file
+        > exit status 1
+        $ restore -f DIR/saved.yaml cm/other
+        > error: the files have no cm/other
+        > exit status 1
+    "#]]);
+}
+
+#[test]
+fn wrong_files_are_refused_by_their_size() {
+    let directory = Directory::new();
+    File::create(directory.0.path().join("disk.img")).unwrap().set_len(900 << 20).unwrap();
+    directory.check(&expect![[r#"
+        $ restore -f DIR/disk.img
+        > error: DIR/disk.img: it is larger than the limit of 128 MiB; check that this is the right file, or split it into several files
+        > exit status 1
+        $ why --from DIR/disk.img
+        > error: --from: cannot read DIR/disk.img: it is larger than the limit of 128 MiB, and does not begin as a file of why --snapshot
+        > exit status 1
+    "#]]);
+}
+
+#[test]
+fn own_files_have_no_size_limit() {
+    let directory = Directory::new();
+    directory.write("saved.yaml", gc_restore::file::header("now"));
+    directory.write("why.json", gc_why::Snapshot::default().to_text());
+    // The zeros are found only by reading past the limit. Real contents of this size would take minutes to parse.
+    for name in ["saved.yaml", "why.json"] {
+        File::options().write(true).open(directory.0.path().join(name)).unwrap().set_len(129 << 20).unwrap();
+    }
+    directory.check(&expect![[r#"
+        $ restore -f DIR/saved.yaml
+        > error: DIR/saved.yaml: it is not text in UTF-8, or in UTF-16 with a byte order mark; save it as UTF-8
+        > exit status 1
+        $ lint DIR/saved.yaml
+        > error: DIR/saved.yaml: it is not text in UTF-8, or in UTF-16 with a byte order mark; save it as UTF-8
+        > exit status 1
+        $ why --from DIR/why.json
+        > error: --from: cannot read DIR/why.json: it is damaged, or is not from why --snapshot: trailing characters at line 15 column 1
         > exit status 1
     "#]]);
 }

@@ -83,7 +83,7 @@ fn r7_cluster_errors_name_field_and_fix() {
         config: clusters[prod].cluster.certificate-authority-data: a certificate cannot be used as an authority: invalid peer certificate: BadEncoding; use the certificate of the authority that signed the server's certificate, as X.509 v3 in PEM
         config: clusters[prod].cluster.certificate-authority: missing.crt: no such file; check the path
         config: clusters[prod].cluster.certificate-authority: .: it is a directory; use a file in this directory
-        config: clusters[prod].cluster.certificate-authority: /dev/zero: it is larger than 4 MiB; check that this is the right file
+        config: clusters[prod].cluster.certificate-authority: /dev/zero: it is larger than the limit of 4 MiB; check that this is the right file
         config: clusters[prod].cluster.insecure-skip-tls-verify: it is set together with a certificate authority; remove one of them
         config: clusters[prod].cluster.tls-server-name: it is not a host name; use a name from the server's certificate
         config: clusters[prod].cluster.proxy-url: it is not the URL of a proxy; use http://HOST:PORT, https://HOST:PORT or socks5://HOST:PORT
@@ -235,12 +235,28 @@ fn r7_credentials_given_as_path_are_not_shown() {
 }
 
 #[test]
+fn kubeconfig_with_800_contexts_is_read() {
+    let mut text = "current-context: c799\nclusters:\n".to_owned();
+    text += "- {name: c0, cluster: &shared {server: 'http://prod.example'}}\n";
+    text.extend((1..800).map(|number| format!("- {{name: c{number}, cluster: *shared}}\n")));
+    text += "contexts:\n";
+    text.extend((0..800).map(|number| format!("- {{name: c{number}, context: {{cluster: c{number}}}}}\n")));
+    text += &format!("# {}\n", "x".repeat(5 << 20));
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("config");
+    std::fs::write(&file, text).unwrap();
+    assert_eq!(Config::load(Some(&file), None).unwrap().server().to_string(), "http://prod.example");
+}
+
+#[test]
 fn r7_files_mistaken_for_a_kubeconfig() {
     let good = "clusters: []\ncontexts: []\nusers: []\n";
-    let large = "#".repeat(5 << 20);
+    let large = "#".repeat(65 << 20);
+    let aliases = format!("a: &a {}\nb: [{}]", "x".repeat(100_000), "*a,".repeat(700));
     let encoded = data(&format!("apiVersion: v1\n{good}"));
-    let cases: [(&str, &[u8]); 12] = [
+    let cases: [(&str, &[u8]); 14] = [
         ("large", large.as_bytes()),
+        ("aliases", aliases.as_bytes()),
         ("base64", encoded.as_bytes()),
         ("certificate", b"-----BEGIN CERTIFICATE-----\nAAAA\n"),
         ("login", b"<!DOCTYPE html><html>Log in</html>"),
@@ -249,13 +265,15 @@ fn r7_files_mistaken_for_a_kubeconfig() {
         ("clusters", b"clusters: hello"),
         ("users", b"users: {name: dev}"),
         ("insecure", b"clusters:\n- name: a\n  cluster:\n    insecure-skip-tls-verify: 'maybe'"),
+        ("unnamed", b"users:\n- name:\n  user: {}"),
         ("tab", b"clusters:\n\t- name: a"),
         ("unclosed", b"users:\n- name: dev\n  user:\n    token: 's3cr3t"),
         ("indent", b"contexts:\n- name: a\n   context: {}\n"),
     ];
     let errors = cases.map(file_error).concat() + &[".", "~/config", "missing"].map(path_error).concat();
     expect![[r#"
-        large: it is larger than 4 MiB; check that this is the right file
+        large: it is larger than the limit of 64 MiB; check that this is the right file
+        aliases: it has more than the limit of 64 MiB of text, with aliases expanded; check that this is the right file
         base64: it is encoded in base64, as in a Secret; decode it with `base64 -d`
         certificate: it is a certificate or a key; use the kubeconfig that refers to it
         login: it is a web page; download the kubeconfig again, logged in
@@ -264,6 +282,7 @@ fn r7_files_mistaken_for_a_kubeconfig() {
         clusters: line 1, column 11 (clusters): expected a list; fix the YAML there
         users: line 1, column 8 (users): expected a list; fix the YAML there
         insecure: line 4, column 31 (insecure-skip-tls-verify): invalid boolean; fix the YAML there
+        unnamed: line 2, column 7 (name): a value is missing; fix the YAML there
         tab: line 2, column 2: tabs disallowed within this context (block indentation); fix the YAML there
         unclosed: line 4, column 12 (token): unclosed quote; fix the YAML there
         indent: line 3, column 11 (context): mapping values are not allowed in this context; fix the YAML there

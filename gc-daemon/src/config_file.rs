@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
 
+use gc_client::{exceeded_yaml_limit, yaml_options};
 use gc_telemetry::text::yaml_problem;
 use serde_json::Value;
 use serde_saphyr::Spanned;
@@ -41,8 +42,10 @@ pub(crate) fn read(file: &Path) -> Result<Contents, FileError> {
 }
 
 fn parse(text: &str) -> Result<Contents, FileError> {
-    let flags: BTreeMap<String, Spanned<Value>> = serde_saphyr::from_str(text)
-        .map_err(|error| FileError::Yaml(yaml_problem(&error.without_snippet())))?;
+    let flags: BTreeMap<String, Spanned<Value>> = serde_saphyr::from_str_with_options(text, yaml_options())
+        .map_err(|error| {
+        FileError::Yaml(exceeded_yaml_limit(&error).unwrap_or_else(|| yaml_problem(&error.without_snippet())))
+    })?;
     let mut contents = Contents::new();
     for (name, Spanned { value, referenced, .. }) in flags {
         let one = |value: &Value| match value {

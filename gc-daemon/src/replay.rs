@@ -3,11 +3,12 @@
 use std::fmt;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Parser;
 use gc_core::recording::{Replay, Subject};
-use gc_telemetry::recording::files_in;
+use gc_telemetry::lines::{End, FOREIGN_LINE_BYTES_MAX, read_line};
+use gc_telemetry::recording::{LINE_START, files_in};
 
 /// Replay the decisions that `gc-daemon --record DIR` has recorded.
 ///
@@ -36,33 +37,23 @@ pub struct Args {
 ///
 /// A one-line message if the recording cannot be read, or if a decision differs from the recorded one.
 pub fn replay(args: Args, out: &mut impl Write) -> Result<(), String> {
-    replay_files(args, out).map_err(|error| error.to_string())
+    match replay_files(args, out) {
+        // The output pipe is closed, as in `gc-daemon replay DIR | head -1`.
+        Err(Error::Output(error)) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        replayed => replayed.map_err(|error| error.to_string()),
+    }
 }
 
 fn replay_files(args: Args, out: &mut impl Write) -> Result<(), Error> {
     let Args { directory, uid, name, namespace } = args;
-    let cannot_read = |error| Error::Read(directory.clone(), error);
     let files = files_in(&directory).map_err(|error| Error::Directory(directory.clone(), error))?;
-    if files.is_empty() {
-        return Err(Error::NoRecording(directory));
-    }
     let mut replay = Replay::about(Subject { uid, namespace, name });
+    let mut line_count = 0;
     for path in &files {
-        let lines = BufReader::new(File::open(path).map_err(cannot_read)?).split(b'\n');
-        let mut lines = lines.zip(1_usize..).peekable();
-        while let Some((line, number)) = lines.next() {
-            let line = match serde_json::from_slice(&line.map_err(cannot_read)?) {
-                Ok(line) => line,
-                // Tolerate a truncated last line: gc-daemon may have been killed while writing it. Replay can continue,
-                // because the next file starts with a snapshot.
-                Err(error) if error.is_eof() && lines.peek().is_none() => break,
-                Err(error) => return Err(Error::Line(path.clone(), number, error)),
-            };
-            if replay.apply(line).iter().try_for_each(|text| writeln!(out, "{text}")).is_err() {
-                // The output pipe is closed, as in `gc-daemon replay DIR | head -1`.
-                return Ok(());
-            }
-        }
+        line_count += replay_file(path, &mut replay, out)?;
+    }
+    if line_count == 0 {
+        return Err(Error::NoRecording(directory));
     }
     let Replay { decisions, differences, unknown, .. } = replay;
     let _ = writeln!(
@@ -76,12 +67,44 @@ fn replay_files(args: Args, out: &mut impl Write) -> Result<(), Error> {
     Ok(())
 }
 
+/// Replays one file, up to the place where a crash has cut it off. The next file begins with a snapshot, so it does not
+/// need the lost lines. Returns the number of replayed lines.
+fn replay_file(path: &Path, replay: &mut Replay, out: &mut impl Write) -> Result<usize, Error> {
+    let cannot_read = |error| Error::Read(path.to_owned(), error);
+    let mut reader = BufReader::new(File::open(path).map_err(cannot_read)?);
+    let mut count = 0;
+    while let Some((line, end)) = read_line(&mut reader, LINE_START).map_err(cannot_read)? {
+        let number = count + 1;
+        let is_last = reader.fill_buf().map_err(cannot_read)?.is_empty();
+        let line = match (serde_json::from_slice(&line), end) {
+            (_, End::Limit) => return Err(Error::LongLine(path.to_owned(), number)),
+            (Ok(line), End::LineBreak | End::EndOfFile) => line,
+            (Err(error), End::LineBreak | End::EndOfFile) if !(error.is_eof() && is_last) => {
+                return Err(Error::Line(path.to_owned(), number, error));
+            }
+            _ => {
+                let path = path.display();
+                writeln!(out, "{path}: skipped from line {number}, which is cut off, as after a crash")
+                    .map_err(Error::Output)?;
+                break;
+            }
+        };
+        for text in replay.apply(line) {
+            writeln!(out, "{text}").map_err(Error::Output)?;
+        }
+        count = number;
+    }
+    Ok(count)
+}
+
 #[derive(Debug)]
 enum Error {
     Directory(PathBuf, io::Error),
     NoRecording(PathBuf),
     Read(PathBuf, io::Error),
     Line(PathBuf, usize, serde_json::Error),
+    LongLine(PathBuf, usize),
+    Output(io::Error),
     Differences(usize),
 }
 
@@ -94,9 +117,21 @@ impl fmt::Display for Error {
             }
             Self::NoRecording(path) => write!(f, "{}: has no recording; {ADVICE}", path.display()),
             Self::Read(path, error) => write!(f, "{}: {error}", path.display()),
-            Self::Line(path, number, error) => {
+            Self::Line(path, number, error) if error.is_data() => {
                 write!(f, "{}: line {number}: {error}; use the gc-daemon that recorded it", path.display())
             }
+            Self::Line(path, number, error) => write!(
+                f,
+                "{}: line {number} is damaged: {error}; in a copy, remove it and the later lines",
+                path.display()
+            ),
+            Self::LongLine(path, number) => write!(
+                f,
+                "{}: line {number} is not from a recording, and is longer than the limit of {} MiB; {ADVICE}",
+                path.display(),
+                FOREIGN_LINE_BYTES_MAX >> 20
+            ),
+            Self::Output(error) => write!(f, "cannot write the output: {error}"),
             Self::Differences(count) => write!(f, "{count} decisions differ from the recorded ones"),
         }
     }

@@ -6,7 +6,8 @@ use serde::Deserialize;
 
 use crate::settings::environment::Environment;
 use crate::settings::error::{ConfigError, Location};
-use crate::settings::files::{self, FileError, decode_text, yaml_options};
+use crate::settings::files::{self, FileError, decode_text};
+use crate::settings::yaml::kubectl_options;
 
 /// The name by which log filters select the lines of this module.
 const LOG_TARGET: &str = "gc_client::kuberc";
@@ -72,7 +73,7 @@ fn read(file: &Path) -> Result<Preference, Unusable> {
     let text = decode_text(&bytes).ok_or(Unusable::NotText)?;
     let mut rest = text.as_bytes();
     let mut documents =
-        serde_saphyr::read_with_options::<_, Preference>(&mut rest, yaml_options()).peekable();
+        serde_saphyr::read_with_options::<_, Preference>(&mut rest, kubectl_options()).peekable();
     if documents.peek().is_none() {
         return Ok(Preference::default());
     }

@@ -7,14 +7,16 @@ use std::path::{Path, PathBuf};
 /// The size limit for configuration, token and certificate files. They have a few kilobytes, but a wrong path may point
 /// to a device or a log file.
 const FILE_BYTES_MAX: u64 = 4 << 20;
+/// The size limit for a kubeconfig. A context with its own certificates takes about 5 KB.
+pub(crate) const KUBECONFIG_BYTES_MAX: u64 = 64 << 20;
 
 /// Why a configuration file cannot be read. `Display` shows the cause and advice.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FileError<'a> {
     #[error("{}", file_error(path, error, default_fix))]
     Unreadable { path: PathBuf, error: io::Error, default_fix: &'a str },
-    #[error("it is larger than {} MiB; check that this is the right file", FILE_BYTES_MAX >> 20)]
-    TooLarge,
+    #[error("it is larger than the limit of {} MiB; check that this is the right file", bytes_max >> 20)]
+    TooLarge { bytes_max: u64 },
 }
 
 /// Reads a configuration file of at most 4 MiB.
@@ -29,12 +31,21 @@ pub fn read_file(path: &Path, default_fix: &str) -> Result<Vec<u8>, String> {
 
 /// Like [`read_file`], with a typed error.
 pub(crate) fn read<'a>(path: &Path, default_fix: &'a str) -> Result<Vec<u8>, FileError<'a>> {
+    read_up_to(path, FILE_BYTES_MAX, default_fix)
+}
+
+/// Like [`read`], with another limit.
+pub(crate) fn read_up_to<'a>(
+    path: &Path,
+    bytes_max: u64,
+    default_fix: &'a str,
+) -> Result<Vec<u8>, FileError<'a>> {
     let failed = |error| FileError::Unreadable { path: path.to_owned(), error, default_fix };
     let file = std::fs::File::open(path).map_err(failed)?;
     let mut bytes = Vec::new();
-    file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(failed)?;
-    if bytes.len() as u64 > FILE_BYTES_MAX {
-        return Err(FileError::TooLarge);
+    file.take(bytes_max + 1).read_to_end(&mut bytes).map_err(failed)?;
+    if bytes.len() as u64 > bytes_max {
+        return Err(FileError::TooLarge { bytes_max });
     }
     Ok(bytes)
 }
@@ -53,6 +64,7 @@ pub fn file_error(path: &Path, error: &io::Error, default_fix: &str) -> String {
             "permission denied; change the file mode, or run as the owner of the file".to_owned()
         }
         io::ErrorKind::IsADirectory => "it is a directory; use a file in this directory".to_owned(),
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => format!("{error}; free some space"),
         _ => format!("{error}; {default_fix}"),
     }
 }
@@ -61,9 +73,4 @@ pub fn file_error(path: &Path, error: &io::Error, default_fix: &str) -> String {
 pub fn decode_text(bytes: &[u8]) -> Option<Cow<'_, str>> {
     let (text, _, has_errors) = encoding_rs::UTF_8.decode(bytes);
     (!has_errors).then_some(text)
-}
-
-/// Makes the last value of a repeated key win, as with kubectl.
-pub(crate) fn yaml_options() -> serde_saphyr::Options {
-    serde_saphyr::options! { duplicate_keys: serde_saphyr::options::DuplicateKeyPolicy::LastWins }
 }

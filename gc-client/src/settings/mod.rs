@@ -6,3 +6,4 @@ pub(crate) mod error;
 pub(crate) mod files;
 pub(crate) mod proxy;
 pub(crate) mod secret;
+pub(crate) mod yaml;

@@ -146,6 +146,39 @@ fn r5d_replay_reports_different_decisions() {
 }
 
 #[test]
+fn r5d_replay_continues_after_a_power_cut() {
+    let dir = record("power-cut");
+    let text = fs::read_to_string(dir.file()).unwrap();
+    let (whole, _) = dir.replay(&[]);
+    assert!(text.starts_with(gc_telemetry::recording::LINE_START));
+    fs::write(dir.0.join("00000002.jsonl"), &text).unwrap();
+    let first = text.split_inclusive('\n').next().unwrap();
+    let zeros = "\0".repeat(10_000);
+    for end in [r#"{"at":{"se"#.to_owned(), format!(r#"{{"at":{{"se{zeros}"#), zeros] {
+        fs::write(dir.file(), format!("{first}{end}")).unwrap();
+        let (story, error) = dir.replay(&[]);
+        assert_eq!(error, None);
+        assert!(story.contains("00000001.jsonl: skipped from line 2, which is cut off"), "{story}");
+        assert_eq!(story.lines().last(), whole.lines().last());
+    }
+}
+
+#[test]
+fn r5d_replay_refuses_other_files() {
+    let dir = Dir::new("other");
+    fs::create_dir(&dir.0).unwrap();
+    for (content, cause) in [
+        ("x".repeat(2 << 20), "line 1 is not from a recording, and is longer than the limit of 1 MiB"),
+        ("\0".repeat(2 << 20), "has no recording"),
+        ("hello\n".into(), "line 1 is damaged"),
+    ] {
+        fs::write(dir.file(), content).unwrap();
+        let error = dir.replay(&[]).1.unwrap();
+        assert!(error.contains(cause), "{error}");
+    }
+}
+
+#[test]
 fn r5d_replay_covers_jobs_and_namespaces() {
     let dir = Dir::new("controllers");
     let flags = ["--record", dir.path(), "--controllers=*", "--namespace-finalize-delay=0"];

@@ -54,6 +54,11 @@ impl Snapshot {
             + "\n"
     }
 
+    /// Whether `start` is how [`Snapshot::to_text`] begins.
+    pub fn is_start(start: &str) -> bool {
+        start.lines().nth(1).is_some_and(|line| line.contains(FORMAT))
+    }
+
     /// Parses the contents of a file.
     ///
     /// # Errors

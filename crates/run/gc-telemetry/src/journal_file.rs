@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,11 +15,14 @@ use jiff::Timestamp;
 use log::{info, warn};
 
 use crate::backlog::{Backlog, FLUSH_WITHIN};
+use crate::lines::read_line;
 
 /// The file is rotated before it exceeds this size, which is about 80,000 entries.
 const FILE_BYTES_MAX: u64 = 50 << 20;
 /// The number of rotated files that are kept. `FILE.1` is the newest.
 const OLD_FILES_MAX: usize = 3;
+/// How each line begins.
+const LINE_START: &str = r#"{"time":""#;
 
 /// Appends journal entries to a file, and searches the file for entries that are no longer in memory.
 #[derive(Debug)]
@@ -126,12 +129,23 @@ impl JournalFile {
 
 /// The lines of a file. A machine crash can leave a partial line, so callers skip those that they cannot parse.
 fn lines(file: File) -> impl Iterator<Item = String> {
-    BufReader::new(file).split(b'\n').map_while(Result::ok).flat_map(String::from_utf8)
+    let mut reader = BufReader::new(file);
+    let lines = std::iter::from_fn(move || read_line(&mut reader, LINE_START).ok()?);
+    lines.flat_map(|(line, _)| String::from_utf8(line))
+}
+
+/// Whether a regular file ends in the middle of a line, as after a power cut. Fails for an empty file.
+fn has_partial_line(path: &Path) -> io::Result<bool> {
+    let mut file = File::open(path)?;
+    let mut last = [0];
+    file.seek(SeekFrom::End(-1))?;
+    file.read_exact(&mut last)?;
+    Ok(last != *b"\n")
 }
 
 /// Reads the first field of a line, which is much faster than parsing all of it.
 fn time_of(line: &str) -> Option<Timestamp> {
-    line.strip_prefix(r#"{"time":""#)?.split('"').next()?.parse().ok()
+    line.strip_prefix(LINE_START)?.split('"').next()?.parse().ok()
 }
 
 /// The text between the first `prefix` and the next quote. A line has its own fields before those of its owners.
@@ -168,6 +182,13 @@ fn is_regular(path: &Path) -> bool {
     path.symlink_metadata().is_ok_and(|metadata| metadata.is_file())
 }
 
+/// Says why the journal cannot be written, and what to do.
+fn write_problem(path: &Path, error: &io::Error) -> String {
+    let advice =
+        if error.kind() == io::ErrorKind::NotFound { "create its directory" } else { "use another file" };
+    gc_client::file_error(path, error, advice)
+}
+
 /// A file that is rotated by size. Each write must consist of whole lines. `write_lines` logs write errors and counts
 /// the lost lines.
 struct Rotating {
@@ -193,6 +214,10 @@ impl Rotating {
             }
             file = self.open()?;
         }
+        // The first entry would be lost as the rest of a partial line.
+        if self.path.is_file() && has_partial_line(&self.path).unwrap_or(false) {
+            file.write_all(b"\n")?;
+        }
         let size = file.metadata()?.len();
         // After a failed write, truncate the file to remove the partial line. A pipe cannot be truncated, so its reader
         // has to skip that line.
@@ -208,7 +233,7 @@ impl Rotating {
         match &written {
             Ok(()) if self.is_failing => info!("--journal-file {path}: the file can be written again"),
             Err(error) if !self.is_failing => {
-                let cause = gc_client::file_error(&self.path, error, "create its directory");
+                let cause = write_problem(&self.path, error);
                 warn!("--journal-file {path}: {cause}; entries are lost until the file can be written");
             }
             _ => {}
@@ -265,6 +290,26 @@ mod tests {
         }
     }
 
+    #[test]
+    fn r5c_entry_after_a_power_cut_is_kept() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("journal");
+        for before in ["a\nhalf", "a\nhalf\0\0\0"] {
+            fs::write(&path, before).unwrap();
+            let mut file = Rotating::new(path.clone(), 100);
+            file.write_lines(b"b\n");
+            file.write_lines(b"c\n");
+            assert_eq!(fs::read_to_string(&path).unwrap(), format!("{before}\nb\nc\n"));
+        }
+    }
+
+    #[test]
+    fn r5c_entry_directly_after_zeros_is_read() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, "half\0\0\0entry\n").unwrap();
+        assert_eq!(lines(file.reopen().unwrap()).collect::<Vec<_>>(), ["half", "entry"]);
+    }
+
     #[cfg(target_os = "linux")]
     #[test]
     fn r5c_a_full_disk_loses_only_journal_entries() {
@@ -273,5 +318,7 @@ mod tests {
             file.write_lines(b"a\n");
         }
         assert_eq!(file.lost.load(Ordering::Relaxed), 3);
+        let problem = write_problem(&file.path, &file.append(b"a\n").unwrap_err());
+        assert_eq!(problem, "No space left on device (os error 28); free some space");
     }
 }

@@ -13,6 +13,7 @@ pub mod health;
 pub mod journal;
 mod journal_file;
 pub mod lag;
+pub mod lines;
 pub mod logging;
 pub mod metrics;
 pub mod observed;

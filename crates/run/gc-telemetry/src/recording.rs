@@ -33,6 +33,8 @@ const FILE_BYTES_MAX: usize = 64 << 20;
 const FILES_MIN: usize = 4;
 /// The maximum number of files, regardless of their size.
 const FILES_MAX: usize = 100;
+/// How each line begins.
+pub const LINE_START: &str = r#"{"at":"#;
 /// The approximate base size of a queued entry. `estimate_bytes` adds the variable parts, such as object metadata.
 const ENTRY_BYTES: usize = 1_000;
 /// The approximate size of an owner reference without its name.

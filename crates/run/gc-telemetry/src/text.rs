@@ -16,6 +16,7 @@ pub fn yaml_problem(error: &impl std::fmt::Display) -> String {
     let words = words.lines().next().unwrap_or_default();
     words
         .replace(", set DuplicateKeyPolicy in Options if acceptable", "")
+        .replace("cannot deserialize null into string; use Option<String>", "a value is missing")
         .replace("mapping start", "a mapping")
         .replace("sequence start", "a list")
 }

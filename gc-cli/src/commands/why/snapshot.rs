@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::Path;
 
 use gc_why::{Diagnosis, Facts, Snapshot, Subject, diagnose};
 
 use super::print::print;
 use crate::cluster::ClusterView;
+use crate::input::{self, ReadError};
 use crate::output::coverage::Coverage;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -25,7 +26,7 @@ pub(super) fn save(
     (snapshot.subjects, snapshot.facts, snapshot.selects_many) = (subjects, facts, cluster.selects_many);
     (snapshot.failures, snapshot.footer) = (cluster.failures(), cluster.footer(out.style));
     snapshot.not_included = cluster.not_included();
-    match create_private(path).and_then(|mut file| file.write_all(snapshot.to_text().as_bytes())) {
+    match write(path, &snapshot.to_text()) {
         Ok(()) => out.warn(format!(
             "{} has no data of Secrets, but names, statuses, events and lines of logs; read it before you share it",
             path.display()
@@ -34,8 +35,17 @@ pub(super) fn save(
     }
 }
 
+/// Leaves no partial file, as with a full disk, because the next attempt would refuse to replace it.
+fn write(path: &Path, text: &str) -> io::Result<()> {
+    let written = create_private(path)?.write_all(text.as_bytes());
+    written.inspect_err(|_| _ = fs::remove_file(path))
+}
+
 fn read(path: &Path) -> Result<Snapshot, String> {
-    let bytes = fs::read(path).map_err(|error| error.to_string())?;
+    let bytes = input::read_file(path, Snapshot::is_start).map_err(|error| match error {
+        ReadError::Io(error) => gc_client::file_error(path, &error, "check the path"),
+        ReadError::TooLarge => format!("{error}, and does not begin as a file of why --snapshot"),
+    })?;
     let text = gc_client::decode_text(&bytes).ok_or("it is not a text file")?;
     Snapshot::from_text(&text)
 }

@@ -24,7 +24,7 @@ pub(super) fn of_secret(cluster: &Cluster, secret: &str) -> Result<PrivateKey, F
 
 pub(super) fn of_file(path: &Path) -> Result<PrivateKey, Failure> {
     let failure = || Failure::new(format!("--trash-key {}", path.display()));
-    let bytes = std::fs::read(path).map_err(|error| failure().because(error))?;
+    let bytes = gc_client::read_file(path, "check the path").map_err(|error| failure().because(error))?;
     let text = gc_client::decode_text(&bytes);
     // An editor or a terminal can have broken the line.
     let key: Option<String> = text.map(|text| text.split_whitespace().collect());

@@ -1,13 +1,14 @@
 //! Finds and reads the manifests of `-f` and `-k`, as kubectl does.
 
 mod appended;
+mod budget;
 mod dialect;
+mod document;
 mod parse;
 
-use std::borrow::Cow;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -16,16 +17,13 @@ use gc_client::file_error;
 use gc_restore::file;
 use serde_json::Value;
 
+use self::budget::Budget;
+use self::document::Fields;
 use crate::args::SelectorFlags;
+use crate::input::{self, ReadError, decode};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 
-/// The size limit for one file, for the standard input, and for the output of `kubectl kustomize`.
-const BYTES_MAX: u64 = 128 << 20;
-/// The same for saved objects. It is far above the size of a cluster's storage, so every saved file can be restored.
-const SAVED_BYTES_MAX: u64 = 32 << 30;
-/// This much of a file is read to see what it is.
-const START_BYTES_MAX: u64 = 16 << 10;
 /// The files of a directory that are manifests.
 const EXTENSIONS: [&str; 3] = ["json", "yaml", "yml"];
 
@@ -70,9 +68,8 @@ impl Manifest {
 enum InputError {
     #[error("{}", file_error(.0, .1, "check the path"))]
     File(PathBuf, io::Error),
-    /// With the limit.
-    #[error("it is larger than the limit of {} MiB; split it into several files", .0 >> 20)]
-    TooLarge(u64),
+    #[error("{}; check that this is the right file, or split it into several files", ReadError::TooLarge)]
+    TooLarge,
     #[error("-k needs kubectl in the PATH, but it cannot be run: {0}")]
     CannotRunKubectl(io::Error),
     /// With the message of `kubectl kustomize`.
@@ -80,7 +77,17 @@ enum InputError {
     Kustomize(String),
 }
 
+impl InputError {
+    fn of_file(path: &Path, cause: ReadError) -> InputError {
+        match cause {
+            ReadError::Io(cause) => InputError::File(path.to_owned(), cause),
+            ReadError::TooLarge => InputError::TooLarge,
+        }
+    }
+}
+
 /// Reads all objects of `-f` or `-k`, in the order in which kubectl reads them. Lists are replaced with their items.
+/// The objects have only the fields of [`Fields::Identity`].
 pub(crate) fn read(flags: &SelectorFlags, out: &mut Report<'_>) -> Result<Vec<Manifest>, Failure> {
     let arguments: Vec<&OsStr> = flags.filename.iter().flat_map(|it| split_at_commas(it)).collect();
     if let Some(directory) = flags.kustomize.as_ref().filter(|it| !it.is_empty()) {
@@ -88,7 +95,7 @@ pub(crate) fn read(flags: &SelectorFlags, out: &mut Report<'_>) -> Result<Vec<Ma
             return Err(Failure::new("-k cannot be combined with -f or -R"));
         }
         let source = directory.display().to_string();
-        return manifests_in(&source, kustomize(directory));
+        return manifests_in(&source, kustomize(directory), Fields::Identity, &mut Budget::new());
     }
     let mut files = find_files(&arguments, flags.recursive)?;
     // A saved file also has bystanders, such as the other claims of a namespace.
@@ -102,18 +109,21 @@ pub(crate) fn read(flags: &SelectorFlags, out: &mut Report<'_>) -> Result<Vec<Ma
             out.style.list(&skipped)
         ));
     }
-    read_files(&files, BYTES_MAX)
+    read_files(&files, Fields::Identity)
 }
 
-/// Like [`read`], for the files of `kubectl gc restore`.
+/// Like [`read`], with all fields, for the files of `kubectl gc restore`.
 pub(crate) fn read_saved(files: &[OsString], is_recursive: bool) -> Result<Vec<Manifest>, Failure> {
     let arguments: Vec<&OsStr> = files.iter().flat_map(|it| split_at_commas(it)).collect();
-    read_files(&find_files(&arguments, is_recursive)?, SAVED_BYTES_MAX)
+    read_files(&find_files(&arguments, is_recursive)?, Fields::All)
 }
 
 /// The objects in a text that comes from `source`. `prepare` changes each document before a list is taken apart.
 pub(crate) fn read_text(source: &str, text: &str, prepare: fn(&mut Value)) -> Result<Vec<Manifest>, Failure> {
-    let objects = parse::objects(text, prepare).map_err(|cause| error(source, &cause.to_string()))?;
+    let mut budget = Budget::new();
+    budget.add_text(text);
+    let objects = parse::objects(text, Fields::All, &mut budget, prepare)
+        .map_err(|cause| error(source, &cause.to_string()))?;
     Ok(objects
         .into_iter()
         .map(|object| Manifest { source: source.to_owned(), object, is_saved: false, has_contents: false })
@@ -143,37 +153,29 @@ fn find_files(arguments: &[&OsStr], is_recursive: bool) -> Result<Vec<PathBuf>, 
     Ok(files)
 }
 
-fn read_files(files: &[PathBuf], bytes_max: u64) -> Result<Vec<Manifest>, Failure> {
+fn read_files(files: &[PathBuf], fields: Fields) -> Result<Vec<Manifest>, Failure> {
+    let mut budget = Budget::new();
     let mut manifests = Vec::new();
     for file in files {
         let bytes = if file.as_os_str() == "-" {
-            read_limited(io::stdin().lock(), file, bytes_max)
+            input::read(io::stdin().lock(), 0, is_saved_text)
         } else {
-            read_file(file, bytes_max)
+            input::read_file(file, is_saved_text)
         };
-        manifests.extend(manifests_in(&file.display().to_string(), bytes)?);
+        let bytes = bytes.map_err(|cause| InputError::of_file(file, cause));
+        manifests.extend(manifests_in(&file.display().to_string(), bytes, fields, &mut budget)?);
     }
     Ok(manifests)
 }
 
+fn is_saved_text(start: &str) -> bool {
+    file::version(start).is_some()
+}
+
 fn is_saved_file(path: &Path) -> bool {
-    read_start(path).is_some_and(|start| file::version(&start).is_some())
-}
-
-fn read_start(path: &Path) -> Option<String> {
     // A pipe can be read only once.
-    if !path.is_file() {
-        return None;
-    }
-    let mut bytes = Vec::new();
-    File::open(path).ok()?.take(START_BYTES_MAX).read_to_end(&mut bytes).ok()?;
-    Some(decode(&bytes).into_owned())
-}
-
-/// Decodes UTF-8, or UTF-16 with a byte order mark. Invalid bytes are replaced, because a comment may be in Latin-1.
-fn decode(bytes: &[u8]) -> Cow<'_, str> {
-    let (text, _, _) = encoding_rs::UTF_8.decode(bytes);
-    text
+    path.is_file()
+        && File::open(path).and_then(input::read_start).is_ok_and(|start| is_saved_text(&decode(&start)))
 }
 
 /// Whether the name of a file says that it is a manifest.
@@ -186,7 +188,12 @@ fn error(source: &str, cause: &str) -> Failure {
     Failure::new(source).because(cause)
 }
 
-fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<Manifest>, Failure> {
+fn manifests_in(
+    source: &str,
+    bytes: Result<Vec<u8>, InputError>,
+    fields: Fields,
+    budget: &mut Budget,
+) -> Result<Vec<Manifest>, Failure> {
     let bytes = bytes.map_err(|cause| error(source, &cause.to_string()))?;
     let text = decode(&bytes);
     let version = file::version(&text);
@@ -194,7 +201,13 @@ fn manifests_in(source: &str, bytes: Result<Vec<u8>, InputError>) -> Result<Vec<
     if let Some(version) = version.filter(|it| file::VERSION < *it) {
         return Err(error(source, &format!("it has the format {version}, which needs a newer kubectl gc")));
     }
-    let mut objects = parse::objects(&text, |_| ()).map_err(|cause| error(source, &cause.to_string()))?;
+    if version.is_some() {
+        budget.add_saved_text(&text);
+    } else {
+        budget.add_text(&text);
+    }
+    let mut objects =
+        parse::objects(&text, fields, budget, |_| ()).map_err(|cause| error(source, &cause.to_string()))?;
     drop(text);
     drop(bytes);
     objects.iter_mut().filter(|_| version.is_some()).for_each(file::fill_in_managed_fields);
@@ -257,28 +270,6 @@ fn add_directory(directory: &Path, is_recursive: bool, files: &mut Vec<PathBuf>)
     Ok(())
 }
 
-fn read_file(path: &Path, bytes_max: u64) -> Result<Vec<u8>, InputError> {
-    let file = File::open(path).map_err(|cause| InputError::File(path.to_owned(), cause))?;
-    check_size(file.metadata().map_or(0, |it| it.len()), bytes_max)?;
-    read_limited(file, path, bytes_max)
-}
-
-fn read_limited(input: impl Read, path: &Path, bytes_max: u64) -> Result<Vec<u8>, InputError> {
-    let mut bytes = Vec::new();
-    input
-        .take(bytes_max + 1)
-        .read_to_end(&mut bytes)
-        .map_err(|cause| InputError::File(path.to_owned(), cause))?;
-    check_size(bytes.len() as u64, bytes_max).map(|()| bytes)
-}
-
-fn check_size(bytes: u64, bytes_max: u64) -> Result<(), InputError> {
-    if bytes_max < bytes {
-        return Err(InputError::TooLarge(bytes_max));
-    }
-    Ok(())
-}
-
 /// Runs `kubectl kustomize`, so that the result is exactly what `kubectl -k` would use.
 fn kustomize(directory: &OsStr) -> Result<Vec<u8>, InputError> {
     let output =
@@ -290,5 +281,6 @@ fn kustomize(directory: &OsStr) -> Result<Vec<u8>, InputError> {
         let lines: Vec<&str> = message.lines().map(str::trim).filter(|line| !line.starts_with('#')).collect();
         return Err(InputError::Kustomize(lines.join(" ").trim_start_matches("error: ").to_owned()));
     }
-    check_size(output.stdout.len() as u64, BYTES_MAX).map(|()| output.stdout)
+    input::check_size(output.stdout.len() as u64).map_err(|_| InputError::TooLarge)?;
+    Ok(output.stdout)
 }

@@ -1,12 +1,17 @@
 //! Parses the text of a manifest file into Kubernetes objects.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::{fmt, io, thread};
 
 use serde_json::Value;
+use serde_saphyr::budget::{BudgetBreach, BudgetReport};
 use serde_saphyr::{DuplicateKeyPolicy, Error, NonFiniteFloatPolicy, Options};
 
 use super::appended;
+use super::budget::{Budget, EXTRA_MEMORY_BYTES, EXTRA_NODES, EXTRA_TEXT_BYTES, MEMORY_FACTOR};
 use super::dialect::as_kubectl_reads;
+use super::document::{self, Document, Fields};
 
 /// The deepest nesting in YAML. It equals the limit of the JSON parser.
 const DEPTH_MAX: usize = 128;
@@ -18,13 +23,15 @@ pub(super) enum ParseError {
     NoThread(io::Error),
     Panicked,
     NotText,
+    TooMuchMemory,
     Json(serde_json::Error),
     Yaml { line: usize, fault: YamlFault },
     Document { line: usize, fault: DocumentFault },
 }
 
 pub(super) enum YamlFault {
-    TooComplex,
+    TooDeep,
+    TooManyAliases,
     Template,
     NoBreakSpaces,
     SecondObject,
@@ -56,11 +63,25 @@ impl fmt::Display for ParseError {
             ParseError::NotText => {
                 f.write_str("it is not text in UTF-8, or in UTF-16 with a byte order mark; save it as UTF-8")
             }
+            ParseError::TooMuchMemory => write!(
+                f,
+                "its objects need more memory than the limit of {MEMORY_FACTOR} times the size of the input plus {} MiB; \
+                 check that this is the right file",
+                EXTRA_MEMORY_BYTES >> 20
+            ),
             ParseError::Json(error) => write!(f, "it is not valid JSON: {error}"),
             ParseError::Yaml { line, fault } => match fault {
-                YamlFault::TooComplex => write!(
+                YamlFault::TooDeep => {
+                    write!(
+                        f,
+                        "line {line}: the YAML has more than the limit of {DEPTH_MAX} levels of nesting"
+                    )
+                }
+                YamlFault::TooManyAliases => write!(
                     f,
-                    "line {line}: the YAML has more than {DEPTH_MAX} levels, or its aliases expand to too much data"
+                    "line {line}: aliases expand the YAML by more than the limit of {EXTRA_NODES} keys and values, or {} \
+                     MiB of text; use fewer aliases",
+                    EXTRA_TEXT_BYTES >> 20
                 ),
                 YamlFault::Template => write!(
                     f,
@@ -83,26 +104,31 @@ impl fmt::Display for ParseError {
 }
 
 /// Parses YAML documents or a sequence of JSON values.
-pub(super) fn objects(text: &str, prepare: fn(&mut Value)) -> Result<Vec<Value>, ParseError> {
+pub(super) fn objects(
+    text: &str,
+    fields: Fields,
+    budget: &mut Budget,
+    prepare: fn(&mut Value),
+) -> Result<Vec<Value>, ParseError> {
     thread::scope(|scope| {
         let builder = thread::Builder::new().name("parser".into()).stack_size(STACK_BYTES);
-        let parser = builder.spawn_scoped(scope, || parse(text, prepare));
+        let parser = builder.spawn_scoped(scope, || parse(text, fields, budget, prepare));
         let parser = parser.map_err(ParseError::NoThread)?;
         parser.join().unwrap_or(Err(ParseError::Panicked))
     })
 }
 
-fn parse(text: &str, prepare: fn(&mut Value)) -> Result<Vec<Value>, ParseError> {
+fn parse(
+    text: &str,
+    fields: Fields,
+    budget: &mut Budget,
+    prepare: fn(&mut Value),
+) -> Result<Vec<Value>, ParseError> {
     // This is UTF-16 without a byte order mark. The parser would only name a character that no editor shows.
     if text.contains('\0') {
         return Err(ParseError::NotText);
     }
-    // YAML can begin with a brace too.
-    let documents = if text.trim_start().starts_with('{') {
-        json_documents(text).or_else(|error| yaml_documents(text).map_err(|_| error))?
-    } else {
-        yaml_documents(text)?
-    };
+    let documents = documents(text, fields, budget)?;
     let mut objects = Vec::new();
     for (line, mut document) in documents.into_iter().filter(|(_, document)| !document.is_null()) {
         prepare(&mut document);
@@ -111,21 +137,42 @@ fn parse(text: &str, prepare: fn(&mut Value)) -> Result<Vec<Value>, ParseError> 
     Ok(objects)
 }
 
+/// Returns each document with the number of its first line.
+fn documents(text: &str, fields: Fields, budget: &mut Budget) -> Result<Vec<(usize, Value)>, ParseError> {
+    if !text.trim_start().starts_with('{') {
+        return yaml_documents(text, fields, budget);
+    }
+    let mut memory_bytes = budget.memory_bytes;
+    let parsed = document::within(fields, &mut memory_bytes, || json_documents(text));
+    match parsed.ok_or(ParseError::TooMuchMemory)? {
+        Ok(documents) => {
+            budget.memory_bytes = memory_bytes;
+            Ok(documents)
+        }
+        // YAML can begin with a brace too.
+        Err(error) => yaml_documents(text, fields, budget).map_err(|_| error),
+    }
+}
+
 /// Returns each value with the number of its first line.
 fn json_documents(text: &str) -> Result<Vec<(usize, Value)>, ParseError> {
-    let mut stream = serde_json::Deserializer::from_str(text).into_iter::<Value>();
+    let mut stream = serde_json::Deserializer::from_str(text).into_iter::<Document>();
     let (mut documents, mut line, mut counted) = (Vec::new(), 1, 0);
     loop {
         let start = text.len() - text[stream.byte_offset()..].trim_start().len();
         line += text[counted..start].matches('\n').count();
         counted = start;
         let Some(document) = stream.next() else { return Ok(documents) };
-        documents.push((line, document.map_err(ParseError::Json)?));
+        documents.push((line, document.map_err(ParseError::Json)?.0));
     }
 }
 
 /// Returns each document with the number of its first line. Like kubectl, this parses each document on its own.
-fn yaml_documents(text: &str) -> Result<Vec<(usize, Value)>, ParseError> {
+fn yaml_documents(
+    text: &str,
+    fields: Fields,
+    budget: &mut Budget,
+) -> Result<Vec<(usize, Value)>, ParseError> {
     let mut parts = Vec::new();
     for (line, part) in split_documents(text) {
         let split = appended::split(line, part);
@@ -134,9 +181,16 @@ fn yaml_documents(text: &str) -> Result<Vec<(usize, Value)>, ParseError> {
     let mut documents = Vec::new();
     for (line, part) in parts {
         let rewritten = as_kubectl_reads(part.trim_start_matches('\u{feff}'));
-        let parsed = serde_saphyr::from_multiple_with_options::<Value>(&rewritten, options());
-        let parsed = parsed.map_err(|error| describe(&error, line, part))?;
-        documents.extend(parsed.into_iter().map(|document| (line, document)));
+        let used = Rc::new(Cell::new(BudgetReport::default()));
+        let report_to = Rc::clone(&used);
+        let options = options(budget).with_budget_report(move |report| report_to.set(report));
+        let parsed = document::within(fields, &mut budget.memory_bytes, || {
+            serde_saphyr::from_multiple_with_options::<Document>(&rewritten, options)
+        });
+        let parsed =
+            parsed.ok_or(ParseError::TooMuchMemory)?.map_err(|error| describe(&error, line, part))?;
+        budget.charge(&used.take());
+        documents.extend(parsed.into_iter().map(|document| (line, document.0)));
     }
     Ok(documents)
 }
@@ -162,18 +216,18 @@ fn split_documents(text: &str) -> Vec<(usize, &str)> {
     parts
 }
 
-/// The size of the input is already limited, so only the limits on nesting and on the expansion of aliases remain.
-fn options() -> Options {
+/// The parser counts aliases as the keys and values that they stand for, so they need no limit of their own.
+fn options(budget: &Budget) -> Options {
     serde_saphyr::options! {
         budget: serde_saphyr::budget! {
             max_depth: DEPTH_MAX,
             max_documents: usize::MAX,
             max_events: usize::MAX,
-            max_nodes: usize::MAX,
+            max_nodes: budget.nodes,
             max_aliases: usize::MAX,
             max_anchors: usize::MAX,
             max_merge_keys: usize::MAX,
-            max_total_scalar_bytes: 2 * super::BYTES_MAX as usize,
+            max_total_scalar_bytes: budget.text_bytes,
             enforce_alias_anchor_ratio: false,
         },
         duplicate_keys: DuplicateKeyPolicy::LastWins,
@@ -193,15 +247,22 @@ fn describe(error: &Error, first_line: usize, text: &str) -> ParseError {
     let cause = message.lines().next().unwrap_or_default();
     // The position in the message counts from the beginning of the document.
     let cause = cause.rsplit_once(" at line ").map_or(cause, |(cause, _)| cause);
-    let fault = match error.without_snippet() {
-        Error::Budget { .. } | Error::AliasError { .. } | Error::AliasReplayLimitExceeded { .. } => {
-            YamlFault::TooComplex
-        }
+    let fault = match origin(error) {
+        Error::Budget { breach: BudgetBreach::Depth { .. }, .. } => YamlFault::TooDeep,
+        Error::Budget { .. } | Error::AliasReplayLimitExceeded { .. } => YamlFault::TooManyAliases,
         _ if text.lines().nth(index).is_some_and(|it| it.contains("{{")) => YamlFault::Template,
         _ if text.contains(":\u{a0}") || text.contains("\n\u{a0}") => YamlFault::NoBreakSpaces,
         _ => YamlFault::Other(cause.to_owned()),
     };
     ParseError::Yaml { line, fault }
+}
+
+/// The error itself, without the aliases through which the parser has reached it.
+fn origin(error: &Error) -> &Error {
+    match error.without_snippet() {
+        Error::AliasError { error, .. } => origin(error),
+        error => error,
+    }
 }
 
 /// Adds `document` to `objects`, or its items if it is a list.

@@ -7,7 +7,8 @@ use base64::prelude::BASE64_STANDARD;
 use serde::Deserialize;
 
 use super::non_empty;
-use crate::settings::files::{decode_text, yaml_options};
+use crate::settings::files::decode_text;
+use crate::settings::yaml::{exceeded_yaml_limit, kubectl_options};
 
 /// The fields of a kubeconfig (`clientcmd/api/v1.Config`) that a client needs. The type does not derive `Debug`,
 /// because some fields are secrets.
@@ -127,6 +128,9 @@ pub(super) enum ParseError {
     /// The position and the parser's message.
     #[error("{0}; fix the YAML there")]
     Yaml(String),
+    /// The message that names the limit.
+    #[error("{0}")]
+    OverLimit(String),
     /// A Kubernetes object of this kind.
     #[error("it is a {0}, not a kubeconfig; a kubeconfig has kind: Config")]
     OtherKind(String),
@@ -138,8 +142,11 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Kubeconfig, ParseError> {
         return Err(cause);
     }
     // As with kubectl, only the first document counts.
-    let first = serde_saphyr::read_with_options(&mut text.as_bytes(), yaml_options()).next();
+    let first = serde_saphyr::read_with_options(&mut text.as_bytes(), kubectl_options()).next();
     let config: Kubeconfig = first.unwrap_or_else(|| Ok(Kubeconfig::default())).map_err(|yaml| {
+        if let Some(message) = exceeded_yaml_limit(&yaml) {
+            return ParseError::OverLimit(message);
+        }
         // Omit the source snippet, which may contain secrets. The message still has the line and column.
         let message = yaml.without_snippet().to_string();
         let line =
@@ -203,5 +210,7 @@ fn without_values(message: &str, text: &str) -> String {
         }
     }
     let words = shown.trim().replace("sequence start", "a list").replace("mapping start", "a mapping");
+    let words =
+        words.replace("cannot deserialize null into string; use Option<String>", "a value is missing");
     format!("line {location}{key}: {words}")
 }

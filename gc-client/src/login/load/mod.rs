@@ -97,7 +97,7 @@ pub(crate) fn named_files(
 }
 
 pub(crate) fn read_kubeconfig(file: &Path) -> Result<Vec<u8>, FileError<'static>> {
-    files::read(file, "check the path in --kubeconfig or $KUBECONFIG")
+    files::read_up_to(file, files::KUBECONFIG_BYTES_MAX, "check the path in --kubeconfig or $KUBECONFIG")
 }
 
 #[cfg(test)]

@@ -75,8 +75,9 @@ pub fn parse(text: &str, allowed: Allowed<'_>) -> Result<Vec<Profile>, Problem> 
 }
 
 fn from_yaml<T: DeserializeOwned>(text: &str) -> Result<T, Problem> {
-    serde_saphyr::from_str(text).map_err(|yaml| {
-        let problem = yaml_problem(&yaml.without_snippet());
+    serde_saphyr::from_str_with_options(text, gc_client::yaml_options()).map_err(|yaml| {
+        let problem =
+            gc_client::exceeded_yaml_limit(&yaml).unwrap_or_else(|| yaml_problem(&yaml.without_snippet()));
         if problem.starts_with("multiple YAML documents") {
             Problem::SeveralDocuments
         } else {
