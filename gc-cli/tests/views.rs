@@ -207,8 +207,11 @@ fn r14_page_warns_without_reading_the_past() {
     let mut plugin = Plugin::new(&front);
     let page: Value = serde_json::from_str(&get(&plugin.start_ui(), "/ui/deleted")).unwrap();
     let items = page["volumes"]["items"].as_array().unwrap();
-    let dooms: Value = items.iter().map(|item| json!([item["claim"]["name"], item["isDoomed"]])).collect();
-    assert_eq!(dooms, json!([["doomed", true], ["retained", false], ["trashed", false]]));
+    let dooms: Value = items
+        .iter()
+        .map(|item| json!([item["claim"]["name"], item["isDoomed"], item["isRetained"]]))
+        .collect();
+    assert_eq!(dooms, json!([["doomed", true, false], ["retained", false, true], ["trashed", false, false]]));
 }
 
 #[test]

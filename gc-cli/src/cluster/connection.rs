@@ -116,6 +116,11 @@ impl Connection {
         self.namespace.take_if(|namespace| namespace.is_empty() || self.all_namespaces);
     }
 
+    /// The same, as if `--context` had been given.
+    pub(crate) fn in_context(&self, context: &str) -> Connection {
+        Connection { context: Some(context.into()), ..self.clone() }
+    }
+
     /// Finds the server and the credentials that kubectl would use.
     pub(crate) fn config(&self) -> Result<Config, Failure> {
         let text = |value: &Option<String>| value.clone().unwrap_or_default();

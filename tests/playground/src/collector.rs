@@ -101,6 +101,13 @@ impl Collector {
         Ok(())
     }
 
+    /// Sends a signal, such as `STOP`, to gc-daemon.
+    pub fn signal(&self, name: &str) -> Result<(), Box<dyn Error>> {
+        let status =
+            Command::new("sh").args(["-c", &format!("kill -{name} {}", self.child.id())]).status()?;
+        if status.success() { Ok(()) } else { Err(format!("cannot send {name} to gc-daemon").into()) }
+    }
+
     /// Returns gc-daemon's log so far, or an empty string if the log file cannot be read.
     pub fn log(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_default()
@@ -128,6 +135,6 @@ current-context: play
 }
 
 /// A port that was free a moment ago.
-fn free_port() -> io::Result<u16> {
+pub fn free_port() -> io::Result<u16> {
     Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?.port())
 }

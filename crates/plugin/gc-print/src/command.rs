@@ -61,6 +61,11 @@ impl Command {
         Command::new(Program::Plugin, words)
     }
 
+    /// A command of this plugin whose `arguments` gc-daemon has quoted already.
+    pub fn plugin_with_quoted(arguments: &str) -> Command {
+        Command::plugin("").with(Argument::Verbatim(arguments.into()))
+    }
+
     /// A command of Helm.
     pub fn helm(words: &'static str) -> Command {
         Command::new(Program::Helm, words)

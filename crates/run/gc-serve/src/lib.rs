@@ -28,8 +28,9 @@ mod verbosity;
 pub use access::Access;
 pub use certificate::{Certificate, CertificateError, Files};
 pub use guard::Guard;
+pub use live_page::commands::WriteCommand;
 pub use pages::{FlagValues, Pages, ToConfig};
-pub use relay::{ReadPast, ReadWhy, relay};
+pub use relay::{PluginPages, ReadPast, ReadWhy, relay};
 pub use server::{Port, SECURE_CONNECTIONS_MAX, Security, Server};
 
 // The example in the README runs as a test.

@@ -3,6 +3,7 @@
 //! The data names only objects that the client may list (R14b). The state is never locked during an access review.
 
 mod causes;
+pub(crate) mod commands;
 mod held;
 mod volumes;
 
@@ -30,6 +31,7 @@ pub(crate) fn file(path: &str) -> Option<Answer> {
         "/ui" => (HTML, include_str!("live_page/page.html")),
         "/ui/page.css" => ("text/css; charset=utf-8", include_str!("live_page/page.css")),
         "/ui/page.js" => (SCRIPT, include_str!("live_page/page.js")),
+        "/ui/address.js" => (SCRIPT, include_str!("live_page/address.js")),
         "/ui/advice.js" => (SCRIPT, include_str!("live_page/advice.js")),
         "/ui/causes.js" => (SCRIPT, include_str!("live_page/causes.js")),
         "/ui/deletions.js" => (SCRIPT, include_str!("live_page/deletions.js")),
@@ -41,6 +43,7 @@ pub(crate) fn file(path: &str) -> Option<Answer> {
         "/ui/problems.js" => (SCRIPT, include_str!("live_page/problems.js")),
         "/ui/stuck.js" => (SCRIPT, include_str!("live_page/stuck.js")),
         "/ui/volumes.js" => (SCRIPT, include_str!("live_page/volumes.js")),
+        "/ui/verdict.js" => (SCRIPT, include_str!("live_page/verdict.js")),
         "/ui/why.js" => (SCRIPT, include_str!("live_page/why.js")),
         "/ui/search.js" => (SCRIPT, include_str!("live_page/search.js")),
         "/ui/server.js" => (SCRIPT, include_str!("live_page/server.js")),
@@ -76,11 +79,17 @@ pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>
                             && ["", namespace].contains(&parameter("namespace"))
                             && may_list("persistentvolumeclaims", namespace)
                     };
+                    // An observer of one namespace runs with the rights of a tenant.
                     if may_list("persistentvolumes", "")
-                        && let Some(volumes) = volumes::present_state(found.volumes, pages, &is_wanted)
+                        && pages.watched_namespace.is_empty()
+                        && let Some(client) = &pages.client
                     {
-                        deletions["volumes"] = volumes;
+                        match volumes::present_state(found.volumes, client, pages, &is_wanted) {
+                            Some(volumes) => deletions["volumes"] = volumes,
+                            None => deletions["volumes"]["isUnread"] = true.into(),
+                        }
                     }
+                    commands::add_undo(&mut deletions);
                     mark_recreated(&mut deletions, pages);
                     causes::explain_absent_owners(&mut deletions, pages, &|owner| view.is_visible(owner));
                     Answer::json(&deletions)
@@ -168,7 +177,27 @@ impl View<'_> {
         // `kubectl gc ui` sets this value for the dry run in its own process.
         status["isInPlugin"] = self.pages.is_in_plugin.into();
         status["cluster"] = self.pages.cluster.as_str().into();
+        status["namespaceGap"] = self.namespace_gap().into();
+        commands::add_general(&mut status);
         status
+    }
+
+    /// Why empty lists say nothing good about the chosen namespace.
+    fn namespace_gap(&self) -> Option<&'static str> {
+        if self.namespace.is_empty() {
+            return None;
+        }
+        if !["", self.namespace].contains(&self.pages.watched_namespace.as_str()) {
+            return Some("unwatched");
+        }
+        if !self.viewer.may_list("*.*", self.namespace) {
+            return Some("forbidden");
+        }
+        let is_sign = |node: Node<'_>| {
+            node.namespace() == self.namespace || node.kind() == "Namespace" && node.name() == self.namespace
+        };
+        let is_seen = lock(&self.pages.sources.state).graph().nodes().any(is_sign);
+        (!is_seen).then_some("unseen")
     }
 
     /// The causes of `kubectl gc stuck`. A cause without a visible object keeps only its count.
@@ -189,7 +218,9 @@ impl View<'_> {
             stuck.cause_count = stuck.causes.len();
             stuck.count = if stuck.causes.is_empty() { 0 } else { stuck.count };
         }
-        self.with_claims(json!(stuck))
+        let mut stuck = self.with_claims(json!(stuck));
+        commands::add_why(&mut stuck);
+        stuck
     }
 
     /// Adds the field `claim` to each volume in `data`, if the client may list the claim after which it is named.

@@ -1,6 +1,6 @@
 //! The port of `kubectl gc ui`. It passes requests on to a gc-daemon, and adds the pages that only the plugin can make.
 
-use std::io;
+use std::io::{self, BufRead, BufReader};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::thread::{self, Builder};
@@ -10,10 +10,11 @@ use gc_api::{ObjectId, is_possible_name};
 use gc_threads::STACK_BYTES;
 use serde_json::Value;
 
-use crate::answer::Answer;
+use crate::answer::{Answer, EVENTS, JSON};
 use crate::dispatch::{FOREIGN_HOST, is_local};
 use crate::guard::{Guard, STRANGER, sent_token};
 use crate::live_page;
+use crate::live_page::commands::{self, WriteCommand};
 use crate::request::{HEADERS_MAX, Query, parameter, parse_query};
 use crate::socket::{Socket, WRITE_TIMEOUT, read_request, send};
 
@@ -25,6 +26,8 @@ const WHY_PATH: &str = "/ui/why";
 const THREADS: usize = 16;
 /// The back-off after a failed `accept`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// If gc-daemon is silent for this long, the connection is closed. A port-forward that hangs would keep all threads.
+const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// Makes the page `/ui/past`, or says why that has failed.
 pub type ReadPast = dyn Fn() -> Result<Value, String> + Send + Sync;
@@ -33,11 +36,15 @@ pub type ReadPast = dyn Fn() -> Result<Value, String> + Send + Sync;
 /// its namespace, which is empty for the whole cluster.
 pub type ReadWhy = dyn Fn(ObjectId) -> Result<Value, String> + Send + Sync;
 
-/// What only the plugin can answer. Each function makes its page, or says why that has failed.
+/// What only the plugin can add to the live page.
 #[derive(Clone)]
-struct Pages {
-    past: Arc<ReadPast>,
-    why: Arc<ReadWhy>,
+pub struct PluginPages {
+    /// Makes `/ui/past`.
+    pub past: Arc<ReadPast>,
+    /// Makes `/ui/why`.
+    pub why: Arc<ReadWhy>,
+    /// Writes the commands in gc-daemon's data as the plugin prints them.
+    pub command: Arc<WriteCommand>,
 }
 
 /// Serves `listener` until the process ends. `daemon` is the plain port of a gc-daemon.
@@ -49,10 +56,8 @@ pub fn relay(
     listener: &TcpListener,
     guard: &Guard,
     daemon: SocketAddr,
-    read_past: &Arc<ReadPast>,
-    read_why: &Arc<ReadWhy>,
+    pages: &PluginPages,
 ) -> io::Result<()> {
-    let pages = Pages { past: Arc::clone(read_past), why: Arc::clone(read_why) };
     for number in 0..THREADS {
         let listener = listener.try_clone()?;
         let pages = pages.clone();
@@ -74,8 +79,7 @@ pub fn relay(
     Ok(())
 }
 
-/// gc-daemon closes each connection after one response, so its bytes can be copied until then.
-fn serve(mut client: &TcpStream, guard: &Guard, daemon: SocketAddr, pages: &Pages) -> io::Result<()> {
+fn serve(mut client: &TcpStream, guard: &Guard, daemon: SocketAddr, pages: &PluginPages) -> io::Result<()> {
     client.set_write_timeout(Some(WRITE_TIMEOUT))?;
     let request = read_request(&mut Socket { stream: client, start: Instant::now() })?;
     if request.is_empty() {
@@ -85,15 +89,53 @@ fn serve(mut client: &TcpStream, guard: &Guard, daemon: SocketAddr, pages: &Page
         send(&mut client, &answer.to_bytes())?;
     } else {
         let mut daemon = TcpStream::connect(daemon)?;
+        daemon.set_read_timeout(Some(SILENCE_MAX))?;
         send(&mut daemon, &request)?;
-        io::copy(&mut daemon, &mut client)?;
+        if request.starts_with(b"GET /ui/") {
+            pass_data(BufReader::new(daemon), &mut client, &*pages.command)?;
+        } else {
+            // gc-daemon closes each connection after one response.
+            io::copy(&mut daemon, &mut client)?;
+        }
     }
     client.shutdown(Shutdown::Write)
 }
 
+/// Passes a response to the live page on, with its commands rewritten.
+fn pass_data(mut daemon: impl BufRead, client: &mut impl io::Write, write: &WriteCommand) -> io::Result<()> {
+    let mut head = String::new();
+    while !head.ends_with("\r\n\r\n") {
+        if daemon.read_line(&mut head)? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    let has_type = |content_type: &str| head.contains(&format!("\r\nContent-Type: {content_type}\r\n"));
+    if has_type(JSON) {
+        let mut data = serde_json::from_reader(daemon)?;
+        commands::rewrite(&mut data, write);
+        return send(client, &Answer::json(&data).to_bytes());
+    }
+    send(client, head.as_bytes())?;
+    if !has_type(EVENTS) {
+        return io::copy(&mut daemon, client).map(drop);
+    }
+    for line in daemon.lines() {
+        if let Some(event) = line?.strip_prefix("data:") {
+            let mut data = serde_json::from_str(event)?;
+            commands::rewrite(&mut data, write);
+            send(client, format!("data: {data}\n\n").as_bytes())?;
+        }
+    }
+    Ok(())
+}
+
 /// `None` for a request that is passed on. gc-daemon trusts this process, so no request of a stranger may be passed on,
 /// except for the files of the page.
-fn own_answer(bytes: &[u8], pages: &Pages, is_trusted: &dyn Fn(Option<&str>) -> bool) -> Option<Answer> {
+fn own_answer(
+    bytes: &[u8],
+    pages: &PluginPages,
+    is_trusted: &dyn Fn(Option<&str>) -> bool,
+) -> Option<Answer> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut request = httparse::Request::new(&mut headers);
     if !request.parse(bytes).is_ok_and(|head| head.is_complete()) {
@@ -116,7 +158,11 @@ fn own_answer(bytes: &[u8], pages: &Pages, is_trusted: &dyn Fn(Option<&str>) -> 
         return Some(Answer::error(403, FOREIGN_HOST));
     }
     let page = match path {
-        PAST_PATH => (pages.past)(),
+        PAST_PATH => (pages.past)().map(|mut past| {
+            commands::add_undo(&mut past["volumes"]);
+            commands::rewrite(&mut past["volumes"], &*pages.command);
+            past
+        }),
         _ => match subject(&query) {
             Ok(subject) => (pages.why)(subject),
             Err(reason) => return Some(Answer::error(400, &reason)),
@@ -145,10 +191,14 @@ fn subject(query: &Query) -> Result<ObjectId, String> {
 mod tests {
     use serde_json::json;
 
-    use super::{Answer, Arc, Pages, own_answer, parse_query, subject};
+    use super::{Answer, Arc, PluginPages, own_answer, parse_query, subject};
 
-    fn pages() -> Pages {
-        Pages { past: Arc::new(|| Ok(json!({}))), why: Arc::new(|_| Ok(json!({}))) }
+    fn pages() -> PluginPages {
+        PluginPages {
+            past: Arc::new(|| Ok(json!({}))),
+            why: Arc::new(|_| Ok(json!({}))),
+            command: Arc::new(str::to_owned),
+        }
     }
 
     fn ask(path: &str, host: &str) -> Option<Answer> {

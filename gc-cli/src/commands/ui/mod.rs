@@ -14,7 +14,8 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use gc_api::ObjectId;
 use gc_client::{Config, Error};
 use gc_daemon::daemon::Observer;
-use gc_serve::{Guard, ReadPast, ReadWhy};
+use gc_print::Renderer;
+use gc_serve::{Guard, PluginPages};
 use serde_json::Value;
 
 use crate::args::Ui;
@@ -56,6 +57,10 @@ pub(crate) fn ui(
 ) -> Result<(), Failure> {
     let config = connection.config()?;
     let context = config.context().to_owned();
+    // The user can change the current context while the page is open, so its reads and commands name this one.
+    let connection = &connection.in_context(&context);
+    let renderer = connection.select_cluster(Renderer::new(out.style.program()));
+    let style = Style { renderer, ..out.style.clone() };
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port)).map_err(|error| {
         Failure::new(format!("--port {}", args.port)).because(error).hint("use a free port")
     })?;
@@ -73,7 +78,7 @@ pub(crate) fn ui(
             in_process(cluster, config, &guard, stopped)?
         }
     };
-    let requests = start_relay(&listener, &guard, backend.address, connection, out.style)?;
+    let requests = start_relay(&listener, &guard, backend.address, connection, &style)?;
     let address = listener.local_addr()?;
     let url = page(address, cluster, &context, guard.token());
     out.lines("", &format!("The page is at {url} until you press Ctrl-C."));
@@ -91,7 +96,7 @@ pub(crate) fn ui(
         match requests.recv_timeout(POLL_INTERVAL) {
             Ok(PageRequest { question: (), answer }) => {
                 // The browser may have closed the connection meanwhile.
-                let _ = answer.send(read_past(cluster, connection, &daemon, out.style));
+                let _ = answer.send(read_past(cluster, connection, &daemon, &style));
             }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
@@ -125,10 +130,13 @@ fn start_relay(
     let (past, past_requests) = crossbeam_channel::bounded(0);
     let lists = start_diagnoser("stuck", connection.clone(), style.clone())?;
     let objects = start_diagnoser("why", connection.clone(), style.clone())?;
-    let read_past: Arc<ReadPast> = Arc::new(move || ask(&past, ()));
-    let read_why: Arc<ReadWhy> =
-        Arc::new(move |asked| ask(if asked.name.is_empty() { &lists } else { &objects }, asked));
-    gc_serve::relay(listener, guard, daemon, &read_past, &read_why)
+    let renderer = style.renderer.clone();
+    let pages = PluginPages {
+        past: Arc::new(move || ask(&past, ())),
+        why: Arc::new(move |asked| ask(if asked.name.is_empty() { &lists } else { &objects }, asked)),
+        command: Arc::new(move |arguments| renderer.line(&gc_print::Command::plugin_with_quoted(arguments))),
+    };
+    gc_serve::relay(listener, guard, daemon, &pages)
         .map_err(|error| Failure::new("cannot start a thread").because(error))?;
     Ok(past_requests)
 }

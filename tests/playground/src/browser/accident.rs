@@ -153,7 +153,11 @@ fn namespace_filter(tab: &mut Tab) -> Result<(), Box<dyn Error>> {
     tab.wait_for("held", "Show all 24")?;
     tab.wait_for("quiet", "Nothing is stuck in tenants")?;
     tab.wait_for("deletions", "24 objects in tenants")?;
-    tab.wait_for("found", "No object in tenants has this name")?;
+    tab.wait_for_count("#deletions .command", 10)?;
+    tab.click("deletions", "Show all")?;
+    tab.wait_for_count("#deletions .command", 24)?;
+    tab.click("deletions", "Show the first rows")?;
+    tab.wait_for("found", "No object in tenants with this name was found")?;
     tab.wait_for("verdict", "50 deletions are held and 2 objects are still terminating")?;
     tab.enter("namespace", "shop")?;
     tab.wait_for("waiting", "Service shop/frontend")?;

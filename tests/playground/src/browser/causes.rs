@@ -11,7 +11,7 @@ use super::teams;
 use super::ui::Ui;
 use crate::directory::Directory;
 
-const FIX: &str = "kubectl scale deployment.apps/keda-operator -n keda --replicas=1";
+const FIX: &str = "kubectl scale deployment.apps/keda-operator -n keda --replicas=1 --context=play";
 const ROWS_FIT_A_LAPTOP: &str =
     "document.querySelector('.causes').getBoundingClientRect().bottom + scrollY <= 768";
 const FITS: &str = "document.documentElement.scrollWidth <= document.documentElement.clientWidth";
@@ -37,6 +37,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     tab.screenshot("causes")?;
     ask_about_object(&mut tab)?;
     filter(&mut tab)?;
+    back_and_forward(&mut tab)?;
 
     // The row goes when the metadata shows that, whenever the next search is due.
     let account = "/api/v1/namespaces/team-7/serviceaccounts/deployer-7";
@@ -86,4 +87,27 @@ fn filter(tab: &mut Tab) -> Result<(), Box<dyn Error>> {
     tab.wait_until("all risky steps are folded", RISKS_ARE_FOLDED)?;
     tab.wait_until("no other namespace is named", "!/team-[^7]/.test(document.body.textContent)")?;
     tab.screenshot("causes-team-7")
+}
+
+/// The field, the rows, the graph and the links follow the address.
+fn back_and_forward(tab: &mut Tab) -> Result<(), Box<dyn Error>> {
+    tab.enter("namespace", "")?;
+    tab.click("savable", "Volume of team-3/orders")?;
+    tab.wait_for_count(".box.selected", 1)?;
+    tab.enter("namespace", "team-7")?;
+    tab.wait_for("waiting-count", "in team-7")?;
+    tab.wait_for_count(".box", 0)?;
+    tab.wait_for_count("a.json:not([href*='namespace=team-7'])", 0)?;
+
+    tab.evaluate("history.back()")?;
+    tab.wait_for("waiting-count", "205 objects · ")?;
+    tab.wait_until("the field is empty", "document.getElementById('namespace').value === ''")?;
+    tab.wait_for_count(".box.selected", 1)?;
+    tab.wait_for_count("a.json[href*=namespace]", 0)?;
+    tab.screenshot("back")?;
+
+    tab.evaluate("history.forward()")?;
+    tab.wait_for("waiting-count", "in team-7")?;
+    tab.wait_until("the field has the filter", "document.getElementById('namespace').value === 'team-7'")?;
+    tab.wait_for_absence("team-[^7]")
 }

@@ -42,7 +42,8 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     // gc-daemon has only just started, and cannot read the past.
     tab.wait_for("verdict", "nothing is stuck. Deletions before")?;
     tab.wait_for_count("#verdict[data-level=good]", 0)?;
-    tab.wait_for("quiet", "No deletion is held. No deletion was seen. Nothing is stuck.")?;
+    tab.wait_for("quiet", "No deletion is held. No deletion was seen since ")?;
+    tab.wait_for("quiet", "Nothing is stuck.")?;
     tab.wait_for_count("section:not([hidden])", 1)?;
 
     let send = |request: Request| server.with(|server| drop(server.handle(Timestamp::now(), &request)));
@@ -88,7 +89,8 @@ fn backlog_hides_nothing(server: &Front, tab: &mut Tab) -> Result<(), Box<dyn Er
     tab.enter("namespace", "billing")?;
     tab.wait_for_count(".holds li", 1)?;
     tab.enter("namespace", "quiet")?;
-    tab.wait_for("quiet", "No deletion is held in quiet.")
+    tab.wait_for("quiet", "No namespace quiet is known.")?;
+    tab.wait_for_absence("Nothing is stuck|No deletion is held")
 }
 
 /// An observer knows neither whether Rook runs, nor anything about an owner that it may not read.

@@ -61,7 +61,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     tab.wait_for("relatives", "web-420-")?;
     tab.screenshot("large")?;
     drop(collector);
-    tab.wait_for("verdict", "This page cannot be updated")?;
+    tab.wait_for("verdict", "the program that serves this page has ended")?;
     Ok(())
 }
 

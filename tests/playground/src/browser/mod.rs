@@ -4,13 +4,15 @@ mod accident;
 mod causes;
 mod data;
 mod large;
+mod outages;
 mod past;
+mod sign_in;
 mod tab;
 mod teams;
 mod ui;
 
-use std::env;
 use std::error::Error;
+use std::{env, thread};
 
 /// Tests the live page.
 pub fn run() -> Result<(), Box<dyn Error>> {
@@ -24,7 +26,26 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     past::run()?;
     past::with_stuck_namespace()?;
     causes::run()?;
+    outages::of_permissions()?;
     large::run()?;
+    run_together(&[outages::of_api_server, outages::of_port_forward, sign_in::run])?;
     println!("The live page works in Chromium. Screenshots: {}", tab::screenshots()?.display());
     Ok(())
+}
+
+type Scenario = fn() -> Result<(), Box<dyn Error>>;
+
+/// For scenarios that mostly wait for timeouts.
+fn run_together(scenarios: &[Scenario]) -> Result<(), Box<dyn Error>> {
+    thread::scope(|scope| {
+        let mut threads = Vec::new();
+        for scenario in scenarios {
+            let builder = thread::Builder::new().name("scenario".into());
+            threads.push(builder.spawn_scoped(scope, || scenario().map_err(|error| error.to_string()))?);
+        }
+        for thread in threads {
+            thread.join().map_err(|_| "a scenario has panicked")??;
+        }
+        Ok(())
+    })
 }

@@ -19,7 +19,7 @@ const WORLD: &str = "pvc/orders @shop
     secret/tls @mail owners=[cm/settings]";
 const STUCK_FOR: Duration = Duration::from_secs(15 * 60);
 const CLAIM: &str = "/api/v1/namespaces/shop/persistentvolumeclaims/orders";
-const VOLUME: &str = "/api/v1/persistentvolumes/disk-1";
+pub const VOLUME: &str = "/api/v1/persistentvolumes/disk-1";
 const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/blog/deployments/web";
 const RELEASE: &str = "/api/v1/namespaces/blog/secrets/sh.helm.release.v1.web.v1";
 
@@ -67,11 +67,13 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     tab.wait_for("deletions", "kubectl gc undo --helm web -n blog")?;
     tab.wait_for("deletions", "its owner configmap/settings is in another namespace (db)")?;
     tab.wait_for_count("section:not([hidden]) > #held", 0)?;
+    tab.enter("text", "deployment web")?;
+    tab.wait_for("found", "Deployment blog/webdeleted")?;
     tab.screenshot("past")
 }
 
 /// A namespace has been stuck for a quarter of an hour, and a claim in another one is about to lose its disk.
-fn stuck_cluster() -> Result<ApiServer, Box<dyn Error>> {
+pub fn stuck_cluster() -> Result<ApiServer, Box<dyn Error>> {
     let then = Timestamp::now() - STUCK_FOR;
     let mut server = ApiServer::started_at(1, then);
     server.load(then, "pvc/orders @shop\npv/disk-1\ncm/settings @legacy")?;

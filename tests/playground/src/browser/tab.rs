@@ -51,6 +51,8 @@ impl Tab {
         let mut target = tab.call("Target.createTarget", &json!({ "url": "about:blank" }))?;
         target["flatten"] = true.into();
         tab.session = tab.call("Target.attachToTarget", &target)?["sessionId"].take();
+        // The secure port of gc-daemon signs its own certificate.
+        tab.call("Security.setIgnoreCertificateErrors", &json!({ "ignore": true }))?;
         tab.set_screen(1200, "light")?;
         tab.navigate(url)?;
         Ok(tab)
@@ -94,9 +96,11 @@ impl Tab {
     }
 
     /// Returns the value of a JavaScript expression. An exception is an error.
-    fn evaluate(&mut self, script: &str) -> Result<Value, Box<dyn Error>> {
-        let mut reply =
-            self.call("Runtime.evaluate", &json!({ "expression": script, "awaitPromise": true }))?;
+    pub fn evaluate(&mut self, script: &str) -> Result<Value, Box<dyn Error>> {
+        let mut reply = self.call(
+            "Runtime.evaluate",
+            &json!({ "expression": script, "awaitPromise": true, "userGesture": true }),
+        )?;
         match reply.pointer("/exceptionDetails/exception/description") {
             Some(exception) => Err(format!("{script}: {exception}").into()),
             None => Ok(reply["result"]["value"].take()),
@@ -151,6 +155,12 @@ impl Tab {
         self.wait(&format!("{id}: {expected}"), &text, |it| {
             it.as_str().is_some_and(|it| it.contains(expected))
         })
+    }
+
+    /// Waits until no text of the page, visible or not, matches the regular expression `pattern`.
+    pub fn wait_for_absence(&mut self, pattern: &str) -> Result<(), Box<dyn Error>> {
+        let script = format!("document.body.textContent.match(new RegExp({pattern:?}))?.[0]");
+        self.wait(&format!("nowhere: {pattern}"), &script, Value::is_null)
     }
 
     /// Waits until exactly `count` elements match `selector`.

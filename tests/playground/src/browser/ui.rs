@@ -1,10 +1,10 @@
 //! Runs `kubectl gc ui` as a child process.
 
 use std::error::Error;
-use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::{env, fs};
 
 use crate::collector::kubeconfig;
 use crate::play::programs;
@@ -15,10 +15,27 @@ pub struct Ui(Child);
 impl Ui {
     /// Also returns the address of the page.
     pub fn start(server: &str, directory: &Path) -> Result<(Ui, String), Box<dyn Error>> {
+        Ui::start_with(server, directory, &[])
+    }
+
+    /// The current context is `play`, and there is also `prod`. A program in `directory` replaces that on the PATH.
+    pub fn start_with(
+        server: &str,
+        directory: &Path,
+        flags: &[&str],
+    ) -> Result<(Ui, String), Box<dyn Error>> {
         let config = directory.join("kubeconfig");
-        fs::write(&config, kubeconfig(server))?;
+        let contexts = "contexts: [{name: prod, context: {cluster: play, user: play}}, ";
+        fs::write(&config, kubeconfig(server).replace("contexts: [", contexts))?;
+        let path = env::var_os("PATH").unwrap_or_default();
+        let path = env::join_paths([directory.to_owned()].into_iter().chain(env::split_paths(&path)))?;
         let mut command = Command::new(programs().join("kubectl-gc"));
-        command.args(["ui", "--no-browser"]).env("KUBECONFIG", config).stdout(Stdio::piped());
+        command
+            .args(["ui", "--no-browser"])
+            .args(flags)
+            .env("KUBECONFIG", config)
+            .env("PATH", path)
+            .stdout(Stdio::piped());
         let mut ui = Ui(command.spawn()?);
         let output = BufReader::new(ui.0.stdout.as_mut().ok_or("kubectl gc ui has no output")?);
         let address =

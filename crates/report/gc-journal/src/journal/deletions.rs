@@ -17,8 +17,6 @@ use super::{ClaimAndVolume, Deletion, Entry, Journal, ReasonName, Timeline, Volu
 /// The maximum number of objects and of causes on a page. Even with the longest names, such a page is smaller than the
 /// 16 MiB that gc-client accepts.
 pub const DELETED_OBJECTS_MAX: usize = 8_000;
-/// The maximum length of [`Deletions::others`].
-const OTHERS_MAX: usize = 10;
 
 /// Selects deleted objects. An empty text selects all.
 ///
@@ -44,6 +42,8 @@ pub struct DeletionQuery {
     pub objects_max: usize,
     /// The maximum number of causes.
     pub causes_max: usize,
+    /// The maximum length of [`Deletions::others`].
+    pub others_max: usize,
 }
 
 /// A page of deleted objects, and the root causes of all pages.
@@ -78,7 +78,7 @@ pub struct Deletions {
     /// The number of selected objects that are neither a cause nor caused by one.
     #[serde(default)]
     pub other_count: usize,
-    /// The ten newest of those objects, oldest first.
+    /// The newest of those objects, oldest first.
     #[serde(default)]
     pub others: Vec<DeletedObject>,
     /// When the selected objects were deleted.
@@ -197,7 +197,7 @@ impl Journal {
         let others =
             entries.iter().filter(|(entry, root)| !is_grouped(&entry.uid) && !root.iter().any(is_grouped));
         let other_count = others.clone().count();
-        let newest = others.skip(other_count.saturating_sub(OTHERS_MAX));
+        let newest = others.skip(other_count.saturating_sub(query.others_max.min(DELETED_OBJECTS_MAX)));
         let others = newest.map(|(entry, _)| to_object(entry.to_deletion())).collect();
         entries.retain(|(entry, _)| query.after.as_ref().is_none_or(|after| *after < key(entry)));
         let page = entries.get(..query.objects_max.min(DELETED_OBJECTS_MAX)).unwrap_or(&entries);

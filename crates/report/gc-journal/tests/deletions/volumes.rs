@@ -138,6 +138,7 @@ fn r14b_hidden_claims_and_volumes_are_not_named() {
         let may_list = |resource: &str, _: &str| resource == allowed;
         let mut query = DeletionQuery::default();
         (query.objects_max, query.causes_max) = (10, 10);
+        query.others_max = 10;
         let found = world.journal.deleted(&query, &may_list);
         assert!(found.objects.iter().chain(&found.others).all(|object| object.claim.is_empty()));
         show(&world, &found, &may_list)

@@ -1,7 +1,7 @@
 // Lays out an answer of `kubectl gc why`: the data at stake, the fix, the risky steps, and the evidence.
 // All sentences and commands are the plugin's, and so is the judgement of which step is risky.
 
-import { command, fold, html, note, plural } from "./dom.js";
+import { command, fold, html, note, plural, time } from "./dom.js";
 
 const OF_DATA = ["Destroys", "Stays", "Keep"];
 const OF_RISKS = ["If removed", "If forced", "Then"];
@@ -76,11 +76,12 @@ export function dataAtStake(rows) {
 }
 
 /// The answer for one object.
-export function objectAnswer(id, { state, error, headline, data, causes, notes, gaps }) {
+export function objectAnswer(id, { state, error, readAt, headline, data, causes, notes, gaps }) {
   if (state === "loading") return note("Looking for the cause…");
   if (state === "failed") return note(`The cause was not read: ${error}`);
   return [
     html("h3", {}, headline),
+    note(`As of ${time(readAt)}`),
     gaps.map((gap) => note(gap)),
     data.length > 0 ? html("div", { class: "stake" }, factList(`lost-${id}`, data)) : "",
     [...causes, ...notes].map((answer, index) => advice(`${id}-${index}`, answer)),

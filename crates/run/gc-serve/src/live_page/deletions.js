@@ -1,18 +1,23 @@
 // The deletions of the last hour, with the causes and counts of `kubectl gc deleted`. A cause opens the list of the
 // objects that went with it.
 
+import { chosenNamespace } from "./address.js";
 import { button, command, html, note, number, plural, replaceBox, show, time, title } from "./dom.js";
-import { readPast, rowsIn } from "./past.js";
-import { chosenNamespace, get } from "./server.js";
+import { coveredSince, readPast, rowsIn } from "./past.js";
+import { get, isConnected } from "./server.js";
+import { expireSearches } from "./slow.js";
+import { hasKeptDisk } from "./volumes.js";
 
 /// The lengths of an open list. Each "Show more" takes the next one.
 const LIMITS = [10, 200, 2000, 8000];
+/// This many rows of the journal and of the past are shown until the user asks for all.
 const CAUSES_MAX = 10;
 const PAST_ROWS_MAX = 12;
 /// More causes are read than shown, because the runs of CronJobs share one row.
 const CAUSES_READ = 200;
 /// /ui/deleted can read the journal's files. The pause after a request is this multiple of its duration, up to a limit.
 const [PAUSE_FACTOR, PAUSE_MAX_MS] = [10, 10000];
+const RETRY_MS = 4000;
 /// The key in `open` for the deletions that are part of no cascade.
 const OTHERS = "others";
 /// The key in `open` for the runs of CronJobs.
@@ -31,38 +36,45 @@ let answers = new Map();
 const open = new Map();
 /// Shows the page again, with the last event.
 let refresh;
+let showsAll = false;
+
+export const forgetDeletions = () => answers.clear();
+
+/// Adds `lastRead` to an answer: the disks of the last one for which the volumes could be listed.
+function withLastRead(data, earlier) {
+  if (data.volumes.isUnread) return { ...data, lastRead: earlier?.lastRead };
+  // The causes say what is at stake, which is now wrong.
+  if (hasKeptDisk(earlier?.lastRead?.disks ?? [], data.volumes.items)) expireSearches();
+  return { ...data, lastRead: { disks: data.volumes.items, readAt: Date.now() } };
+}
 
 /// Returns the answer so far, if any. Asks for it if it is new or if `version` has changed, and then updates the page.
+/// After a failure, the last answer stays and gets an `error`.
 function deleted(parameters, version, used) {
-  const key = JSON.stringify(parameters);
+  // A longer list replaces the shorter one only when it has arrived.
+  const key = JSON.stringify([parameters.namespace, parameters.because]);
+  version = JSON.stringify([version, parameters]);
   const answer = used.get(key) ?? answers.get(key) ?? { nextAt: 0 };
   used.set(key, answer);
   const askedAt = performance.now();
-  if (answer.version !== version && answer.nextAt <= askedAt) {
+  if (answer.version !== version && answer.nextAt <= askedAt && isConnected()) {
     Object.assign(answer, { version, nextAt: Infinity });
     const pause = () => Math.min(PAUSE_MAX_MS, PAUSE_FACTOR * (performance.now() - askedAt));
     get("/ui/deleted", parameters)
-      .then((data) => Object.assign(answer, { data, nextAt: performance.now() + pause() }))
-      .catch((error) => Object.assign(answer, { data: { error: error.message }, version: undefined, nextAt: performance.now() + PAUSE_MAX_MS }))
+      .then((data) => Object.assign(answer, { data: withLastRead(data, answer.data), nextAt: performance.now() + pause() }))
+      .catch((error) => Object.assign(answer, { data: { ...answer.data, error: error.message }, version: undefined, nextAt: performance.now() + RETRY_MS }))
       .finally(() => refresh());
   }
   return answer.data;
 }
 
-/// A name that a shell would not take as one word is replaced by the UID.
-function undo({ resource, namespace, name, uid, isRecreated }) {
-  if (isRecreated) return html("small", {}, "an object of this name exists again");
-  const isWord = (text) => /^\w[\w.:-]*$/.test(text);
-  const what = isWord(resource) && isWord(name) ? `${resource}/${name}` : isWord(uid) && uid;
-  return what ? command(`kubectl gc undo ${what}${isWord(namespace) ? ` -n ${namespace}` : ""}`) : "";
-}
+const undo = ({ isRecreated, undoCommand }) => isRecreated ? html("small", {}, "an object of this name exists again") : command(undoCommand);
 
 const objectList = (objects, canUndo = false) => html("ul", {}, objects.map((object) =>
   html("li", {}, title(object), html("span", {}, object.isTerminating ? "terminating" : time(object.time)), canUndo ? undo(object) : "")));
 
 function objectsOf(cause, list) {
-  if (!list) return note("Loading…");
-  if (list.error) return note(list.error);
+  if (!list.objects) return note(list.error ?? "Loading…");
   const rest = list.count - list.objects.length;
   const next = LIMITS.find((limit) => limit > open.get(cause.uid));
   const more = () => {
@@ -124,8 +136,8 @@ function pastRows(row) {
 }
 
 function render({ error, namespace, count, since, causes, causeCount, others, otherCount, past }) {
-  if (error) return note(error);
-  if (count === undefined) return note("Loading…");
+  const failure = error ? note(`The deletions were not read: ${error}.`) : "";
+  if (count === undefined) return failure || note("Loading…");
   // The past knows more than the journal, such as what Helm has taken along. But it is read only now and then.
   const known = new Set(past.rows.flatMap((row) => row.uids));
   const isNew = ({ uid }) => !known.has(uid);
@@ -135,19 +147,27 @@ function render({ error, namespace, count, since, causes, causeCount, others, ot
   const singles = others.filter((object) => isNew(object) && !isRoutine(object));
   const routine = others.filter((object) => isNew(object) && isRoutine(object));
   const routineCount = routine.length + otherCount - others.length;
-  const hidden = causeCount - causes.length + Math.max(0, named.length - CAUSES_MAX) + Math.max(0, past.rows.length - PAST_ROWS_MAX);
+  const shownCauses = named.slice(0, showsAll ? undefined : CAUSES_MAX);
+  const shownRows = past.rows.slice(0, showsAll ? undefined : PAST_ROWS_MAX);
+  const hidden = causeCount - causes.length + named.length - shownCauses.length + past.rows.length - shownRows.length;
+  const toggle = () => {
+    showsAll = !showsAll;
+    refresh();
+  };
   const newest = () => [objectList(routine, true), otherCount > others.length ? note("These are among the newest. To find another, search for its name.") : ""];
   const pods = runs.reduce((sum, run) => sum + run.count, 0);
   return [
+    failure,
     html("table", {},
       html("thead", {}, html("tr", {}, html("th", { scope: "col" }, "Deleted"), html("th", { scope: "col", class: "count" }, "Went with it"))),
-      past.rows.slice(0, PAST_ROWS_MAX).map(pastRows),
-      named.slice(0, CAUSES_MAX).map(causeRows),
+      shownRows.map(pastRows),
+      shownCauses.map(causeRows),
       singles.map((object) => singleRow(title({ ...object, namespace: "" }), [place(object), time(object.time)], undo(object))),
       runs.length > 0 ? rows(RUNS, "Runs of CronJobs", plural(runs.length, "Job"), pods, () => objectList(runs)) : "",
       hidden > 0 ? html("tbody", {}, html("tr", {},
-        html("td", { colspan: 2, class: "note" }, `and ${plural(hidden, "more deletion")}; choose a namespace to see them`))) : "",
+        html("td", { colspan: 2, class: "note" }, `and ${plural(hidden, "more deletion")}`))) : "",
       routineCount > 0 ? rows(OTHERS, "Other deletions", "not caused by another one", routineCount, newest) : ""),
+    showsAll || hidden > 0 || otherCount > others.length ? button("all-deletions", showsAll ? "Show the first rows" : "Show all", toggle) : "",
     count > 0 ? note(`Seen since ${since}: ${plural(count, "object")}${namespace && ` in ${namespace}`}`) : "",
     past.gaps.length > 0 ? note(past.gaps.join(" ")) : "",
   ];
@@ -158,10 +178,11 @@ function render({ error, namespace, count, since, causes, causeCount, others, ot
 export function showDeletions(version, onChange) {
   refresh = onChange;
   const [namespace, used] = [chosenNamespace(), new Map()];
-  const [everywhere, chosen] = ["", namespace].map((namespace) => deleted({ namespace, limit: 0, causes: CAUSES_READ }, version, used) ?? {});
+  const lengths = showsAll ? { causes: LIMITS.at(-1), others: LIMITS.at(-1) } : { causes: CAUSES_READ };
+  const [everywhere, chosen] = ["", namespace].map((namespace) => deleted({ namespace, limit: 0, ...lengths }, version, used) ?? {});
   const causes = chosen.causes?.map((cause) => {
     const limit = open.get(cause.uid);
-    return { ...cause, list: limit && deleted({ because: cause.uid, namespace, limit }, version, used) };
+    return { ...cause, list: limit && { ...deleted({ because: cause.uid, namespace, limit }, version, used), lastRead: "" } };
   });
   answers = used;
   // In minutes, so that the data does not change at each request.
@@ -169,9 +190,9 @@ export function showDeletions(version, onChange) {
   const noteworthy = [...everywhere.causes ?? [], ...everywhere.others ?? []].filter((object) => !isRoutine(object));
   const past = readPast(JSON.stringify([noteworthy.map(({ uid }) => uid), everywhere.volumes?.counts]), onChange);
   const chosenRows = namespace ? rowsIn(past, namespace) : past.rows;
-  const isEmpty = past.state !== "loading" && chosen.count === 0 && causes.length + chosenRows.length === 0;
-  replaceBox("deletions", isEmpty ? [`No deletion was seen${namespace && ` in ${namespace}`}.`, ...past.gaps].join(" ") : undefined);
-  const data = { ...chosen, volumes: "", namespace, since, causes, past: { rows: chosenRows, gaps: past.gaps }, open: [...open] };
+  const isEmpty = past.state !== "loading" && !chosen.error && chosen.count === 0 && causes.length + chosenRows.length === 0;
+  replaceBox("deletions", isEmpty ? [`No deletion was seen${namespace && ` in ${namespace}`} since ${time(coveredSince(chosen, past))}.`, ...past.gaps].join(" ") : undefined);
+  const data = { ...chosen, volumes: "", lastRead: "", showsAll, namespace, since, causes, past: { rows: chosenRows, gaps: past.gaps }, open: [...open] };
   show("deletions", data, render);
   return { everywhere, chosen, past };
 }

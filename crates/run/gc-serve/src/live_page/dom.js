@@ -41,8 +41,9 @@ async function copy(code, button) {
   setTimeout(() => { button.textContent = "Copy"; }, COPIED_MS);
 }
 
-/// A command with a button that copies it.
+/// A command with a button that copies it. The server makes all commands, and has none for some objects.
 export function command(...text) {
+  if (!text.some((part) => part)) return "";
   const code = html("code", {}, text);
   const button = html("button", { type: "button", class: "copy", "data-key": code.textContent, "aria-live": "polite" }, "Copy");
   button.addEventListener("click", () => copy(code, button));
@@ -50,15 +51,6 @@ export function command(...text) {
 }
 
 export const withheld = (count) => note(`${number(count)} not shown, because you have no permission.`);
-
-/// A command of the plugin for one object. There is none if its name would need quotes in a shell.
-function plugin(verb, { apiVersion, kind, namespace = "", name }) {
-  const type = [kind.toLowerCase(), ...apiVersion.split("/").slice(0, -1)].join(".");
-  const isPlain = /^[a-z][\w.-]*$/.test(type) && /^[\w.:-]+$/.test(name) && /^[\w-]*$/.test(namespace);
-  return isPlain ? command(`kubectl gc ${verb} ${type}/${name}${namespace && ` -n ${namespace}`}`) : "";
-}
-export const why = (object) => plugin("why", object);
-export const undo = (object) => plugin("undo", object);
 
 /// A button that looks like a link. Its `id` lets it keep the focus when the page is updated.
 export function button(id, text, onClick, attributes = {}) {
@@ -89,11 +81,22 @@ export function show(id, data, render) {
   if (focused) [...element.querySelectorAll("a, button, summary")].find((it) => key(it) === focused)?.focus({ preventScroll: true });
 }
 
+/// Empties all elements that `show` has filled.
+export function clearAll() {
+  for (const id of shown.keys()) byId(id).replaceChildren();
+  shown.clear();
+}
+
 /// The sentences that stand for the empty boxes, by the IDs of these.
 const emptyBoxes = new Map();
 /// With a `sentence`, hides the box around `id`, and says that in a line at the end of the page. An empty one says nothing.
 export function replaceBox(id, sentence) {
   byId(id).parentElement.hidden = sentence !== undefined;
   emptyBoxes.set(id, sentence);
-  show("quiet", [...emptyBoxes.values()].filter((it) => it).join(" "), (text) => text);
+}
+
+/// Writes that line. A `gap` replaces it, because the boxes may be empty only for lack of evidence.
+export function showQuiet(gap, knownAt) {
+  const sentences = [...emptyBoxes.values()].filter((it) => it).join(" ");
+  show("quiet", gap || sentences && `As of ${time(knownAt)}: ${sentences}`, (text) => text);
 }

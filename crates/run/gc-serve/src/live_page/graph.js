@@ -1,12 +1,12 @@
 // The graph of the object that the address names after `#`: its owners, and its dependents.
 
+import { linkTo, selectedUid } from "./address.js";
 import { button, byId, html, note, number, path, show, svg } from "./dom.js";
-import { address, get, linkTo } from "./server.js";
+import { get, isConnected } from "./server.js";
 
 const [WIDTH_MIN, COLUMN_GAP, ROW_GAP, INDENT] = [190, 40, 8, 16];
 const states = { exists: "", terminating: "terminating", absent: "does not exist", unknown: "not confirmed" };
 const middle = ({ y, height }) => y + height / 2;
-const selectedUid = () => decodeURIComponent(location.hash.slice(1));
 
 /// Turns the hidden owners and dependents into boxes with their number. The boxes omit `namespace`.
 function boxesOf(objects, namespace) {
@@ -113,7 +113,7 @@ function render({ uid, data }) {
   boxes = boxesOf(data.objects, namespace).map((box, index) => ({ ...box, element: draw(box, index) }));
   return [
     note(`Owners come before their dependents${namespace && `. Namespace: ${namespace}`} · `,
-      html("a", { href: linkTo(address("/ui/relatives", { uid })) }, "JSON"), " · ", close),
+      html("a", { href: linkTo("/ui/relatives", { uid }) }, "JSON"), " · ", close),
     html("div", { class: "graph", tabindex: "0", role: "group", "aria-label": "Owners and dependents" },
       svg("svg"), boxes.map(({ element }) => element)),
     data.isComplete ? "" : note("There are more dependents than the numbers say."),
@@ -137,17 +137,22 @@ async function showRelatives() {
   shownUid = uid;
 }
 
-export const updateGraph = () => showRelatives().catch((error) => show("relatives", error.message, note));
-
-/// Shows the graph of the selected object, and scrolls the page to it.
-async function reveal() {
-  await updateGraph();
-  if (selectedUid()) byId("relatives").scrollIntoView({ block: "nearest" });
+/// The UID for which a request is in flight. Events must not pile up requests that hang.
+let pendingUid;
+/// Shows the graph of the selected object. With `scrolls`, the page scrolls to it.
+export async function updateGraph(scrolls = false) {
+  const uid = selectedUid();
+  if (uid !== shownUid) show("relatives", "", () => "");
+  if (!isConnected() || pendingUid === uid && !scrolls) return;
+  pendingUid = uid;
+  await showRelatives().catch((error) => isConnected() && show("relatives", `The graph was not read: ${error.message}.`, note));
+  pendingUid = undefined;
+  if (scrolls && uid) byId("relatives").scrollIntoView({ block: "nearest" });
 }
 
-addEventListener("hashchange", reveal);
+addEventListener("hashchange", () => updateGraph(true));
 // A link to the object that is selected already does not change the address.
 addEventListener("click", ({ target }) => {
-  if (target.closest("a[href^='#']")?.hash === location.hash) reveal();
+  if (target.closest("a[href^='#']")?.hash === location.hash) updateGraph(true);
 });
 addEventListener("resize", () => document.querySelectorAll(".graph").forEach(layOut));

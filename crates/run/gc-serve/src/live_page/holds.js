@@ -1,7 +1,7 @@
 // The deletions that --cascade-limit holds, or that a dry run would have held.
 
+import { chosenNamespace } from "./address.js";
 import { button, byId, command, html, link, note, number, plural, replaceBox, show, time, withheld } from "./dom.js";
-import { chosenNamespace } from "./server.js";
 
 /// This many rows are shown until the user asks for all.
 const ROWS = 5;
@@ -68,7 +68,7 @@ export function showHolds(status) {
   show("held", { count, selected, items, isDryRun, hasCascadeLimit, namespace, showsAll }, () => {
     if (selected > 0 && items.length === 0) return withheld(selected);
     const unlisted = selected > items.length ?
-      note(`${number(selected - items.length)} more are not listed. Choose a namespace, or run `, html("code", {}, "kubectl gc held"), ".") : "";
+      note(`${number(selected - items.length)} more are not listed. Choose a namespace, or run `, html("code", {}, status.heldCommand), ".") : "";
     if (isEmpty) return "";
     const toggle = () => {
       showsAll = !showsAll;

@@ -1,31 +1,33 @@
-// Connects the parts of the page to the stream of events and to the forms, and writes the first line.
+// Connects the parts of the page to the stream of events, to the address and to the forms.
 
-import { showDeletions } from "./deletions.js";
-import { byId, html, note, plural, show, time } from "./dom.js";
+import { chosenNamespace, clusterName, goTo, linkTo, searchedText } from "./address.js";
+import { forgetDeletions, showDeletions } from "./deletions.js";
+import { byId, clearAll, html, show, showQuiet, time } from "./dom.js";
 import { updateGraph } from "./graph.js";
 import { showHolds } from "./holds.js";
 import { showProblems } from "./problems.js";
-import { find } from "./search.js";
-import { address, chosenNamespace, linkTo, readEvents, useToken } from "./server.js";
-import { showStuck, unread } from "./stuck.js";
-import { judgeVolumes, showVolumes, withPast } from "./volumes.js";
+import { find, showFound } from "./search.js";
+import { disconnect, hasToken, isNetworkError, isSignedIn, readEvents, send, useToken } from "./server.js";
+import { expireSearches } from "./slow.js";
+import { namespaceGap, showStuck } from "./stuck.js";
+import { judge, judgeUnknown, knownSince, showVerdict } from "./verdict.js";
+import { showVolumes, withEarlier } from "./volumes.js";
 
 const RECONNECT_MS = 2000;
+const DELETIONS_AGE_MAX_MS = 60000;
+/// No event shows that a volume has got another policy, so the page asks this often while a claim is being deleted.
+const CLAIMS_AGE_MAX_MS = 5000;
 
-function showVerdict(level, text, secondLine = "") {
-  byId("verdict").dataset.level = level;
-  show("verdict", [text, secondLine], () => html("span", {}, text, secondLine && html("small", {}, " ", secondLine)));
-}
-
-const sentence = (parts) => parts.filter((part) => part).join(", ").replace(/, ([^,]*)$/, " and $1");
-
-const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
-
-/// The time since which the page knows the deletions, in milliseconds. `undefined` if that covers the last hour.
-function knownSince({ since, completeSince }, past) {
-  const known = Math.min(...[completeSince, past.since].filter((it) => it).map(Date.parse));
-  return since && Date.parse(since) < known && Number.isFinite(known) ? known : undefined;
-}
+/// The last event of the stream, for the chosen namespace and the present user.
+let latest;
+/// The time of the last event for which gc-daemon had fresh evidence.
+let knownAt;
+/// Why the stream is broken, for the first line. None while it works.
+let failure;
+/// Whether the last answer had a claim that is being deleted.
+let hasGoingClaim = false;
+/// The namespaces that the page has named so far.
+const namespaces = new Set();
 
 function showPeriod(deletions, past) {
   const known = knownSince(deletions, past);
@@ -34,63 +36,14 @@ function showPeriod(deletions, past) {
   byId("h-gone").textContent = `Volumes destroyed or deleted ${period}`;
 }
 
-/// Says what the page cannot know about the last hour. `isBlind` is set if it has seen nothing from before its start.
-function ignorance(deletions, past) {
-  if (!deletions.since) return { isBlind: true, text: "" };
-  const known = knownSince(deletions, past);
-  if (!known) return { isBlind: false, text: "" };
-  const text = `Deletions before ${time(known)} are unknown`;
-  return {
-    read: { isBlind: false, text: `${text}.` },
-    loading: { isBlind: true, text: "Earlier deletions are being read…" },
-  }[past.state] ?? { isBlind: true, text: `${text}; to find the last of them, run kubectl gc undo.` };
-}
-
-/// Data comes first. What a dry run would have held is no problem, so it is left out.
-function judge(status, problems, deletions, past) {
-  const held = status.isDryRun ? 0 : status.heldCascades.count;
-  // A busy cluster always has terminating objects, so they count only if one has waited for long.
-  const stuck = status.terminatingCount && status.allTerminatingCount;
-  const list = sentence([
-    held && `${plural(held, "deletion")} ${held === 1 ? "is" : "are"} held`,
-    stuck && `${plural(stuck, "object")} ${stuck === 1 ? "is" : "are"} still terminating`,
-    problems && `there ${problems === 1 ? "is" : "are"} ${plural(problems, "other problem")}`,
-  ]);
-  const found = [list, status.notReady].filter((part) => part).join("; ");
-  const gaps = unread(status);
-  // An observer may have just started, and does not know for how long an object was terminating before that.
-  const recent = status.isDryRun && status.allTerminatingCount;
-  const quiet =
-    recent ? `${plural(recent, "object")} ${recent === 1 ? "is" : "are"} being deleted` :
-    gaps ? "no stuck object was seen" : "nothing is stuck";
-  const [level, state] =
-    status.isDryRun ? [found ? "warning" : "good", `${capitalized(found || quiet)}.`] :
-    status.notReady ? ["bad", `Garbage is not collected: ${status.notReady}`] :
-    status.writeAccess?.state === "denied" ? ["bad", `Permissions are missing: ${status.writeAccess.message}.`] :
-    list ? ["warning", `Garbage is collected, but ${list}.`] : ["good", `Garbage is collected, and ${quiet}.`];
-  const { isBlind, text: unknown } = ignorance(deletions, past);
-  const observes = status.isDryRun && !status.isInPlugin;
-  const incomplete = [chosenNamespace() && "This line is about all namespaces.", observes && "gc-daemon only observes.", gaps && `Incomplete: ${gaps}.`, unknown].filter((part) => part).join(" ");
-  const { parts, isUrgent } = judgeVolumes(withPast(deletions.volumes, past, ""));
-  if (parts.length > 0) {
-    const rest = level !== "good" ? state : "";
-    return showVerdict(isUrgent || level === "bad" ? "bad" : "warning", `${sentence(parts)}.`, [rest, incomplete].filter((part) => part).join(" "));
-  }
-  const isWell = level === "good" && !status.isDryRun && !unknown && deletions.volumes;
-  return showVerdict(level === "good" && isBlind ? "none" : level, isWell ? `Everything is well. ${state}` : state, incomplete);
-}
-
 function showAbout({ cluster, version, leader, isInPlugin }) {
-  // gc-daemon in a pod knows no name of its cluster, so `kubectl gc ui` passes that of the user's context.
-  const name = new URLSearchParams(location.search).get("cluster") || cluster;
+  const name = clusterName() || cluster;
   const program = isInPlugin ? "kubectl gc ui" : "gc-daemon";
   document.title = [name, program].filter((it) => it).join(" · ");
-  const about = [`${program} ${version}`, leader, `updated at ${time(new Date())}`].filter((it) => it).join(" · ");
+  const about = [`${program} ${version}`, leader, knownAt && `updated at ${time(knownAt)}`].filter((it) => it).join(" · ");
   show("about", [name, about], () => [name && [html("strong", {}, name), " · "], about]);
 }
 
-/// Suggests the namespaces that the page has named so far.
-const namespaces = new Set();
 function suggestNamespaces({ status, stuck, deletions }) {
   const objects = [...status.heldCascades.items.map(({ hold }) => hold), ...stuck.causes.flatMap((cause) => cause.objects), ...deletions.causes];
   objects.forEach(({ kind, name, namespace }) => namespaces.add(kind === "Namespace" ? name : namespace));
@@ -98,27 +51,80 @@ function suggestNamespaces({ status, stuck, deletions }) {
   show("namespaces", [...namespaces].sort(), (names) => names.map((value) => html("option", { value })));
 }
 
-/// The last event of the stream; none while the stream is broken.
-let latest;
+/// Why the page has no fresh evidence. None if it has.
+function doubt() {
+  if (failure || !latest?.status.notReady) return failure;
+  return { reason: latest.status.notReady, consequence: !latest.status.isDryRun && "Garbage is not collected." };
+}
+
 function showLatest() {
-  if (!latest) return;
+  const unknown = doubt();
+  document.body.classList.toggle("stale", Boolean(unknown));
+  if (!latest) return unknown && showVerdict(judgeUnknown(unknown));
   const { status, stuck, deletions } = latest;
-  // The event shows when /ui/deleted may have a new answer. Its period also moves, so it is asked once a minute.
-  const version = JSON.stringify([deletions.count, status.allTerminatingCount, stuck.causes.map(({ objects }) => objects), new Date().getMinutes()]);
+  // The event shows when /ui/deleted may have a new answer. Its period also moves, so it is asked now and then.
+  const tick = Math.floor(Date.now() / (hasGoingClaim ? CLAIMS_AGE_MAX_MS : DELETIONS_AGE_MAX_MS));
+  const version = JSON.stringify([deletions.count, status.allTerminatingCount, stuck.causes.map(({ objects }) => objects), status.notReady, tick]);
   const { everywhere, chosen, past } = showDeletions(version, showLatest);
-  showVolumes(withPast(chosen.volumes, past, chosenNamespace()), status.isDryRun ? { items: [] } : status.heldCascades);
+  const volumes = withEarlier(everywhere, past, "");
+  hasGoingClaim = Boolean(volumes.counts.claimTerminating || volumes.counts.namespaceTerminating || everywhere.volumes?.isUnread);
+  showVolumes(withEarlier(chosen, past, chosenNamespace()), status.isDryRun ? { items: [] } : status.heldCascades);
   showPeriod(everywhere, past);
-  showStuck(stuck, status, showLatest);
-  judge(status, showProblems(status), everywhere, past);
+  const hasAlarm = showStuck(stuck, status, showLatest);
+  const problems = showProblems(status);
+  const gap = unknown ? "The present state is unknown." : namespaceGap(status);
+  showQuiet(gap, knownAt);
+  showFound(past, gap, showLatest);
+  const verdict = judge({ status, problems, hasAlarm, deletions: everywhere, past, volumes });
+  showVerdict(unknown ? judgeUnknown(unknown, verdict, knownAt) : verdict);
 }
 
 function update(event) {
+  // A search during an outage may have read only a part of the cluster.
+  if (knownAt && doubt() && !event.status.notReady) expireSearches();
+  const isFirst = !latest;
   latest = event;
+  failure = undefined;
+  if (!event.status.notReady) knownAt = Date.now();
+  byId("main").classList.remove("empty");
+  byId("login").hidden = true;
   showAbout(event.status);
   showHolds(event.status);
   showLatest();
   suggestNamespaces(event);
-  return updateGraph();
+  updateGraph(isFirst);
+}
+
+/// Empties the page, which was for another namespace or another user.
+function reset(text) {
+  latest = undefined;
+  failure = undefined;
+  clearAll();
+  byId("main").classList.add("empty");
+  document.body.classList.remove("stale");
+  showVerdict({ level: "none", text });
+}
+
+/// The token is missing or wrong, or its user may not see the page.
+function refuse(error) {
+  disconnect();
+  forgetDeletions();
+  namespaces.clear();
+  // The next user must not see what the last one has searched for.
+  if (latest) goTo({ find: "" });
+  byId("text").value = searchedText();
+  find();
+  document.title = "gc-daemon";
+  const isSecure = location.protocol === "https:";
+  reset("Sign in to see this page.");
+  if (hasToken() || !isSecure) showVerdict({ level: "bad", text: `You may not see this page: ${error.message}.` });
+  byId("login").hidden = !isSecure;
+}
+
+function describeFailure(error) {
+  if (!isNetworkError(error)) return { reason: error.message };
+  const line = latest?.status.uiCommand;
+  return { reason: "the program that serves this page has ended, or cannot be reached", consequence: line && "To open the page again, run:", line };
 }
 
 /// Replaces the stream. A hidden tab has none, because a browser opens only six connections to a server.
@@ -127,44 +133,73 @@ async function connect() {
   connection?.abort();
   connection = new AbortController();
   const { signal } = connection;
-  while (!signal.aborted && !document.hidden && byId("login").hidden) {
-    await readEvents(signal, update).catch((error) => {
+  while (!signal.aborted && !document.hidden) {
+    try {
+      await readEvents(signal, update);
+    } catch (error) {
       if (signal.aborted) return;
-      latest = undefined;
-      if (byId("login").hidden) showVerdict("bad", `This page cannot be updated: ${error.message}`);
-      else showVerdict("none", "Sign in to see this page.");
-    });
+      if ([401, 403].includes(error.status)) return refuse(error);
+      failure = describeFailure(error);
+      disconnect();
+      showLatest();
+    }
     await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
   }
 }
 
-byId("login").addEventListener("submit", (event) => {
-  event.preventDefault();
-  useToken(byId("token").value.trim());
-  byId("login").hidden = true;
-  connect();
-});
+/// The namespace and the text that the page shows.
+let shown = {};
+/// Renders the fields, the lists and the links from the address. The graph follows it by itself.
+function showAddress() {
+  const before = shown;
+  shown = { namespace: chosenNamespace(), text: searchedText() };
+  byId("namespace").value = shown.namespace;
+  byId("text").value = shown.text;
+  for (const link of document.querySelectorAll("a.json")) link.href = linkTo(link.pathname, { ...link.dataset, namespace: shown.namespace });
+  if (shown.namespace !== before.namespace) {
+    reset("Loading…");
+    connect();
+  }
+  if (shown.namespace !== before.namespace || shown.text !== before.text) find();
+  showLatest();
+  updateGraph();
+}
 
-const search = () => find(byId("text").value.trim()).catch((error) => show("found", error.message, note));
 function chooseNamespace() {
   const namespace = byId("namespace").value.trim();
   if (namespace === chosenNamespace()) return;
-  const parameters = { ...Object.fromEntries(new URLSearchParams(location.search)), namespace };
-  history.replaceState(null, "", address(location.pathname, parameters) + location.hash);
-  latest = undefined;
-  connect();
-  search();
+  goTo({ namespace });
+  showAddress();
 }
-byId("search").addEventListener("submit", (event) => {
-  event.preventDefault();
-  search();
+
+function onSubmit(id, act) {
+  byId(id).addEventListener("submit", (event) => {
+    event.preventDefault();
+    act();
+  });
+}
+
+onSubmit("login", () => {
+  useToken(byId("token").value.trim());
+  byId("token").value = "";
+  reset("Signing in…");
+  connect();
 });
-byId("filter").addEventListener("submit", (event) => {
-  event.preventDefault();
-  chooseNamespace();
+onSubmit("search", () => {
+  goTo({ find: byId("text").value.trim() });
+  showAddress();
+  find({ opensGraph: true });
+  showLatest();
 });
+onSubmit("filter", chooseNamespace);
 byId("namespace").addEventListener("change", chooseNamespace);
-byId("namespace").value = chosenNamespace();
-document.querySelectorAll("a.json").forEach((link) => link.setAttribute("href", linkTo(link.href)));
+// A link cannot send the token that the user has entered, and it must not get into the browser's history.
+addEventListener("click", async (event) => {
+  const link = event.target.closest("a[href^='/']");
+  if (!link || !isSignedIn()) return;
+  event.preventDefault();
+  open(URL.createObjectURL(await (await send(link.href)).blob()));
+});
+addEventListener("popstate", showAddress);
 document.addEventListener("visibilitychange", connect);
-connect();
+showAddress();

@@ -15,7 +15,7 @@ export const isSameDisk = (first, second) =>
 const forgotten = (row) => ({ ...row, command: null, isForgotten: true });
 
 /// The API server forgets a deletion within minutes, but the page shows it for an hour.
-function keepForgotten(answer) {
+function keepForgotten(answer, readAt) {
   const isRecent = ({ time }) => Date.now() - Date.parse(time) < HOUR_MS;
   const uids = new Set(answer.rows.flatMap((row) => row.uids));
   const rows = past.rows.filter((row) => isRecent(row) && !uids.has(row.uid));
@@ -23,6 +23,7 @@ function keepForgotten(answer) {
     isRecent(old) && GONE.includes(old.fate) && !answer.volumes.some((volume) => isSameDisk(old, volume)));
   return {
     state: "read",
+    readAt,
     since: [past.since, answer.since].filter((it) => it).sort()[0],
     gaps: answer.gaps,
     rows: [...answer.rows, ...rows.map(forgotten)],
@@ -30,7 +31,7 @@ function keepForgotten(answer) {
   };
 }
 
-const search = slowSearch("/ui/past", {}, (answer) => { past = keepForgotten(answer); }, (error, isAbsent) => {
+const search = slowSearch("/ui/past", {}, (answer, readAt) => { past = keepForgotten(answer, readAt); }, (error, isAbsent) => {
   past = isAbsent ? { ...past, state: "absent" } : { ...past, state: "failed", gaps: [`The API server's past was not read: ${error.message}`] };
 });
 
@@ -38,6 +39,11 @@ const search = slowSearch("/ui/past", {}, (answer) => { past = keepForgotten(ans
 export function rowsIn({ rows }, namespace) {
   const parts = rows.flatMap((row) => row.parts?.map((part) => row.isForgotten ? forgotten(part) : part) ?? row);
   return parts.filter(({ namespaces }) => namespaces.includes(namespace));
+}
+
+/// The time in milliseconds since which an answer of /ui/deleted or the past has all deletions.
+export function coveredSince({ since, completeSince }, past) {
+  return Math.min(Math.max(Date.parse(since), Date.parse(completeSince)), past.since ? Date.parse(past.since) : Infinity);
 }
 
 /// Returns the answer so far. Asks again if `version` has changed, and then calls `onChange`.

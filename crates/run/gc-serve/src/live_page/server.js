@@ -1,48 +1,74 @@
 // Sends requests to gc-daemon.
 
-import { byId } from "./dom.js";
+import { address, chosenNamespace, portToken } from "./address.js";
 
-/// The token of a plain port, which is part of the page's address.
-const portToken = new URLSearchParams(location.search).get("token") ?? "";
+/// An event comes every two seconds. After this time without one, the page says that it does not know the state.
+const SILENCE_MAX_MS = 10000;
+const LOST = "the connection was lost";
 
-/// That token, or the one that the user has entered on the secure port, which is lost when the page is closed.
+/// The token of a plain port, or the one that the user has entered on the secure port, which is lost with the page.
 let token = portToken;
 export const useToken = (text) => { token = text; };
+export const hasToken = () => token !== "";
+export const isSignedIn = () => token !== portToken;
 
-/// The namespace that the user has chosen; empty for all. It is part of the page's address, so a reload keeps it.
-export const chosenNamespace = () => new URLSearchParams(location.search).get("namespace") ?? "";
+/// Aborts the requests in flight. A browser opens only six connections to a server, so hanging ones must not stay.
+let requests = new AbortController();
+/// Whether the stream of events works. While it does not, the page repeats no other request.
+let isStreaming = false;
+export const isConnected = () => isStreaming;
 
-/// The address of `path` with those `parameters` that are not empty.
-export function address(path, parameters = {}) {
-  const pairs = Object.entries(parameters).filter(([, value]) => value !== "");
-  return pairs.length === 0 ? path : `${path}?${pairs.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&")}`;
+export function disconnect() {
+  isStreaming = false;
+  requests.abort(new Error(LOST));
+  requests = new AbortController();
 }
 
-/// The address for a link to `target`. A link cannot send the token in a header.
-export function linkTo(target) {
-  const url = new URL(target, location.href);
-  if (portToken) url.searchParams.set("token", portToken);
-  return url.pathname + url.search;
-}
+export const send = (target, signal = requests.signal) =>
+  fetch(target, { headers: token ? { Authorization: `Bearer ${token}` } : {}, signal });
 
-async function request(address, signal) {
-  const headers = token ? { Authorization: `Bearer ${token}` } : {};
-  const response = await fetch(address, { headers, signal });
-  if (response.status === 401) byId("login").hidden = false;
+async function request(target, signal) {
+  const response = await send(target, signal);
   if (!response.ok) throw Object.assign(new Error((await response.text()).trim()), { status: response.status });
   return response;
 }
 
-export const get = async (path, parameters) => (await request(address(path, parameters))).json();
+/// `fetch` has only this type for all errors of the network, and its message helps nobody.
+export const isNetworkError = (error) => error instanceof TypeError;
+
+export async function get(path, parameters) {
+  try {
+    return await (await request(address(path, parameters))).json();
+  } catch (error) {
+    throw isNetworkError(error) ? new Error(LOST) : error;
+  }
+}
 
 /// Passes server-sent events to `update` until the stream ends. EventSource cannot send the token.
 export async function readEvents(signal, update) {
-  const response = await request(address("/ui/events", { namespace: chosenNamespace(), waiting: "false" }), signal);
-  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-  let rest = "";
-  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
-    const events = (rest + chunk.value).split("\n\n");
-    rest = events.pop();
-    if (events.length > 0) await update(JSON.parse(events.at(-1).slice("data:".length)));
+  const silence = new AbortController();
+  const startTimer = () => setTimeout(() => silence.abort(), SILENCE_MAX_MS);
+  let timer = startTimer();
+  try {
+    const target = address("/ui/events", { namespace: chosenNamespace() });
+    const response = await request(target, AbortSignal.any([signal, silence.signal]));
+    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+    let rest = "";
+    let hasEvent = false;
+    for (let chunk = await reader.read(); !chunk.done && !signal.aborted; chunk = await reader.read()) {
+      const events = (rest + chunk.value).split("\n\n");
+      rest = events.pop();
+      if (events.length === 0) continue;
+      clearTimeout(timer);
+      timer = startTimer();
+      hasEvent = true;
+      isStreaming = true;
+      update(JSON.parse(events.at(-1).slice("data:".length)));
+    }
+    if (!hasEvent) throw new Error("the server has sent no data");
+  } catch (error) {
+    throw silence.signal.aborted ? new Error("the program that serves this page, or its port-forward, does not answer") : error;
+  } finally {
+    clearTimeout(timer);
   }
 }

@@ -1,9 +1,9 @@
 // The table of the objects that are being deleted, with one row for each cause. A row opens to its answer and its objects.
 
+import { chosenNamespace } from "./address.js";
 import { adviceList, dataAtStake, objectAnswer } from "./advice.js";
 import { causeRows } from "./causes.js";
-import { button, html, link, note, number, plural, replaceBox, show, time, title, why, withheld } from "./dom.js";
-import { chosenNamespace } from "./server.js";
+import { button, command, html, link, note, number, plural, replaceBox, show, time, title, withheld } from "./dom.js";
 import { askWhy, readDiagnosis } from "./why.js";
 
 /// The numbers of objects that an open row names, before and after "Show more".
@@ -68,7 +68,7 @@ function objectItem(row, view, object) {
   return [
     button(`object-${id}`, title(object), () => toggleObject(view, object), { class: "chip", "aria-expanded": isChosen }),
     !isChosen ? "" : html("div", { class: "object" },
-      hasPlugin ? objectAnswer(id, view.answer) : [note("To find the cause and the fix, run:"), why(object)],
+      hasPlugin ? objectAnswer(id, view.answer) : [note("To find the cause and the fix, run:"), command(object.whyCommand)],
       note(link(object, "Show its owners and dependents"))),
   ];
 }
@@ -127,16 +127,28 @@ function table(rows) {
 }
 
 /// What gc-daemon does not see, as a clause. Empty if it sees everything.
-export function unread({ watchedNamespace, ignoredKindCount, failingKinds, failingObjects, isDryRun, notReady }) {
+export function unread({ watchedNamespace, ignoredKindCount, failingKinds, failingObjects, isDryRun }) {
   const kinds = ignoredKindCount + failingKinds.count;
   return [
     watchedNamespace && `only the namespace ${watchedNamespace} is read`,
     kinds && `${plural(kinds, "kind")} ${kinds === 1 ? "is" : "are"} not read`,
     isDryRun && failingObjects.count && `${plural(failingObjects.count, "object")} could not be checked`,
-    !kinds && notReady && "not everything has been read yet",
   ].filter((part) => part).join(", and ");
 }
 
+/// Why empty lists say nothing good about the chosen namespace, as a sentence. Empty if they do.
+export function namespaceGap({ namespaceGap: gap, watchedNamespace }) {
+  const namespace = chosenNamespace();
+  return {
+    unwatched: `The state of ${namespace} is unknown, because only the namespace ${watchedNamespace} is read.`,
+    forbidden: `You may not list everything in ${namespace}, so objects can be missing here.`,
+    unseen: `No namespace ${namespace} is known.`,
+  }[gap] ?? "";
+}
+
+const isAlarming = ({ outlook, controller }) => ["Stuck", "Unknown"].includes(outlook) || controller?.isDown;
+
+/// Returns whether the box shows something that must not stand below a green tick.
 export function showStuck(stuck, status, onChange) {
   refresh = onChange;
   const namespace = chosenNamespace();
@@ -145,9 +157,10 @@ export function showStuck(stuck, status, onChange) {
   const where = namespace && ` in ${namespace}`;
   const gaps = unread(status);
   const nothing = gaps ? `No stuck object was seen${where}, but ${gaps}.` : `Nothing is stuck${where}.`;
-  replaceBox("waiting", stuck.count + stuck.causes.length === 0 ? nothing : undefined);
+  const isEmpty = stuck.count + stuck.causes.length === 0;
+  replaceBox("waiting", isEmpty ? nothing : undefined);
 
-  const progress = diagnosis.state === "read" ? ` · causes as of ${time(diagnosis.readAt)}` :
+  const progress = diagnosis.readAt ? ` · causes as of ${time(diagnosis.readAt)}` :
     diagnosis.state === "loading" ? " · looking for the causes…" : "";
   show("waiting-count", `${plural(stuck.count, "object")}${where}${progress}`, (text) => text);
 
@@ -161,4 +174,5 @@ export function showStuck(stuck, status, onChange) {
     hidden.map(withheld),
     unlisted > 0 ? note(`and ${plural(unlisted, "other cause")}`) : "",
   ]);
+  return !isEmpty && (rows.some(isAlarming) || diagnosis.data.length > 0);
 }

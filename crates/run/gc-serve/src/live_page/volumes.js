@@ -1,6 +1,6 @@
 // What has become of deleted claims and their volumes. Whether data is at risk, and what saves it, is left to the plugin.
 
-import { button, byId, html, link, note, number, path, plural, show, time, title, undo } from "./dom.js";
+import { button, byId, command, html, link, note, number, path, plural, show, time, title } from "./dom.js";
 import { hasData } from "./holds.js";
 import { isSameDisk } from "./past.js";
 
@@ -24,23 +24,39 @@ const fates = {
 };
 const sum = (counts, names) => names.reduce((total, name) => total + (counts[name] ?? 0), 0);
 
-/// Adds the disks of the past in a namespace, which is empty for all. The journal is more up to date, but knows a
-/// volume's claim only if the volume is named after it.
-export function withPast({ counts = {}, items = [] } = {}, past, namespace) {
-  const all = { counts: { ...counts }, items: items.map((item) => ({ ...item })) };
-  for (const disk of past.volumes.filter(({ claim }) => !namespace || claim?.namespace === namespace)) {
+/// Adds `disks` that an earlier source has shown. They say what the items of `all` lack: the journal knows a volume's
+/// claim only if the volume is named after it, and nothing about its policy.
+function addDisks(all, disks, readAt, isCut) {
+  for (const disk of disks) {
     const known = all.items.filter((item) => isSameDisk(item, disk));
-    known.forEach((item) => {
+    for (const item of known) {
       item.claim ??= disk.claim;
-      item.isDoomed ??= disk.isDoomed;
-    });
+      // A live item says whether it is doomed. A warning stays until one does, but good news does not.
+      if (item.isDoomed !== undefined || GONE.includes(item.fate)) continue;
+      if (disk.isRetained || disk.reclaimPolicy === "Retain") item.isDoomed = false;
+      else if (disk.isDoomed || disk.keptUntil) Object.assign(item, { isDoomed: Boolean(disk.isDoomed), keptUntil: disk.keptUntil, readAt });
+    }
     // The journal counts the disks that it does not name.
-    if (known.length > 0 || items.length < sum(counts, Object.keys(counts))) continue;
-    all.items.push(disk);
+    if (known.length > 0 || isCut) continue;
+    all.items.push({ ...disk, isRetained: false, readAt });
     all.counts[disk.fate] = (all.counts[disk.fate] ?? 0) + 1;
   }
+}
+
+/// The volumes of an answer of /ui/deleted, with the disks of the past in `namespace`, which is empty for all. While
+/// the volumes cannot be listed, the last list that has succeeded counts too.
+export function withEarlier({ volumes: { counts = {}, items = [], isUnread } = {}, lastRead }, past, namespace) {
+  const all = { counts: { ...counts }, items: items.map((item) => ({ ...item })) };
+  const sources = [{ readAt: past.readAt, disks: past.volumes.filter(({ claim }) => !namespace || claim?.namespace === namespace) }];
+  if (isUnread && lastRead) sources.push(lastRead);
+  sources.sort((first, second) => second.readAt - first.readAt);
+  for (const { disks, readAt } of sources) addDisks(all, disks, readAt, items.length < sum(counts, Object.keys(counts)));
   return all;
 }
+
+/// Whether a disk that was to be destroyed in the `earlier` items is now retained.
+export const hasKeptDisk = (earlier, items) =>
+  items.some((item) => item.isRetained && earlier.some((old) => old.isDoomed && isSameDisk(old, item)));
 
 /// The parts of the first line that concern data, and whether a user should act now.
 export function judgeVolumes({ counts = {}, items = [] } = {}) {
@@ -49,6 +65,7 @@ export function judgeVolumes({ counts = {}, items = [] } = {}) {
   const expiries = items.flatMap(({ keptUntil }) => keptUntil ?? []).sort();
   const going = sum(counts, OF_CLAIMS);
   const doomed = items.filter(({ fate, isDoomed }) => isDoomed && OF_CLAIMS.includes(fate)).length;
+  const retained = items.filter(({ isRetained }) => isRetained).length;
   const others = [
     were(counts.destroyed, "volume", "destroyed"),
     were(counts.volumeDeleted, counts.destroyed ? "more volume" : "volume", "deleted"),
@@ -61,26 +78,34 @@ export function judgeVolumes({ counts = {}, items = [] } = {}) {
     ...others,
     areGoing(going, "claim"),
     doomed && `${data} will be destroyed`,
+    retained && `${plural(retained, "disk")} ${retained === 1 ? "is" : "are"} kept`,
     expiries.length && `${plural(expiries.length, "disk")} in the trash will be destroyed ${expiries.length === 1 ? "at" : "from"} ${time(expiries[0])}`,
   ];
   // A claim that is known to have no volume has no such command.
-  const isUrgent = items.some(({ fate, retainCommand }) => retainCommand && [...OF_CLAIMS, "volumeTerminating"].includes(fate));
+  const isUrgent = items.some(({ fate, retainCommand, isRetained }) => retainCommand && !isRetained && [...OF_CLAIMS, "volumeTerminating"].includes(fate));
   return { parts: parts.filter((part) => part), isUrgent };
 }
 
-function row({ time: since, fate, claim, volume, cause, keptUntil, isDoomed }) {
+function row({ time: since, fate, claim, volume, cause, keptUntil, isDoomed, isRetained, readAt }) {
   const name = !claim ? `Volume ${volume.name}` : `${volume ? "Volume of" : "Claim"} ${path(claim)}`;
   const existing = !GONE.includes(fate) && (OF_CLAIMS.includes(fate) ? claim : volume);
   // No claim can come back into a deleted namespace.
   const deleted = cause?.kind === "Namespace" ? cause : fate === "volumeTerminating" ? volume : claim ?? volume;
-  const details = [time(since), cause && `with ${title(cause)}`, keptUntil && `kept until ${time(keptUntil)}`];
-  const doom = isDoomed && OF_CLAIMS.includes(fate) ? html("span", { class: "badge Stuck" }, "Will be destroyed") : "";
+  const details = [
+    time(since),
+    cause && `with ${title(cause)}`,
+    keptUntil && `kept until ${time(keptUntil)}`,
+    isRetained && "its volume has the policy Retain",
+    readAt && existing && `as of ${time(readAt)}`,
+  ];
+  const badge = isRetained ? html("span", { class: "badge Kept" }, "Disk is kept") :
+    isDoomed && OF_CLAIMS.includes(fate) ? html("span", { class: "badge Stuck" }, "Will be destroyed") : "";
   return html("li", { title: volume?.name ?? "" },
     html("div", {},
       existing ? link(existing, name) : html("b", {}, name),
-      doom,
+      badge,
       html("small", {}, html("strong", { class: fate }, keptUntil ? "volume is in the trash" : fates[fate]), details.map((detail) => detail ? ` · ${detail}` : ""))),
-    existing ? undo(deleted) : "");
+    existing ? command(deleted.undoCommand) : "");
 }
 
 /// The lists that show all their rows.

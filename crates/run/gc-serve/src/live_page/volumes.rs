@@ -6,7 +6,7 @@ use gc_api::ObjectExt;
 use gc_client::{ApiResource, Client, ListQuery, Request};
 use gc_graph::Uid;
 use gc_journal::journal::{DeletedVolume, Fate, Volumes};
-use gc_loss::volume::{DiskLoss, Volume, keys};
+use gc_loss::volume::{Disk, DiskLoss, Reclaim, Volume, keys};
 use gc_threads::lock;
 use hashbrown::HashMap;
 use serde_json::{Value, json};
@@ -17,15 +17,14 @@ use crate::pages::Pages;
 const DISKS_MAX: usize = 20;
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// `volumes` as they are now, with `isDoomed` and `keptUntil`, and with those in the trash whose namespaces are wanted.
-/// `None` if volumes cannot be listed.
+/// `volumes` as they are now, with `isDoomed`, `isRetained` and `keptUntil`, and with those in the trash whose
+/// namespaces are wanted. `None` if volumes cannot be listed.
 pub(super) fn present_state(
     mut volumes: Volumes,
+    client: &Client,
     pages: &Pages,
     is_wanted: &dyn Fn(&str) -> bool,
 ) -> Option<Value> {
-    // An observer of one namespace runs with the rights of a tenant.
-    let client = pages.client.as_ref().filter(|_| pages.watched_namespace.is_empty())?;
     let client = client.with_response_timeout(READ_TIMEOUT);
     let objects = if volumes.items.is_empty() { list_trashed(&client) } else { list_all(&client) }?;
     let live: Vec<Volume<'_>> = objects.iter().map(Volume::new).collect();
@@ -33,11 +32,14 @@ pub(super) fn present_state(
     volumes.compare(&live);
 
     let by_name: HashMap<&str, &Volume<'_>> = live.iter().map(|volume| (volume.name, volume)).collect();
+    let expiring: Vec<Disk> =
+        live.iter().filter(|volume| volume.can_expire()).filter_map(Volume::disk).collect();
     let now_s = jiff::Timestamp::now().as_second();
     let mut answer = json!(volumes);
     for (item, fields) in volumes.items.iter().zip(answer["items"].as_array_mut()?) {
         if let Some(volume) = item.volume.as_ref().and_then(|volume| by_name.get(&*volume.name)) {
             fields["isDoomed"] = is_doomed(item, volume).into();
+            fields["isRetained"] = is_retained(item, volume, &expiring).into();
         }
     }
     let has_outlived = |fate: Fate| matches!(fate, Fate::VolumeRemains | Fate::VolumeReclaiming);
@@ -61,12 +63,29 @@ pub(super) fn present_state(
     Some(answer)
 }
 
-/// Whether the data is destroyed as soon as the claim, which is being deleted, is gone.
-fn is_doomed(item: &DeletedVolume, volume: &Volume<'_>) -> bool {
+/// Whether the volume is bound to the item's claim, and that is being deleted.
+fn loses_claim(item: &DeletedVolume, volume: &Volume<'_>) -> bool {
     let is_going = matches!(item.fate, Fate::ClaimTerminating | Fate::NamespaceTerminating);
     let is_bound = item.claim.as_ref().map(|claim| claim.uid.clone()) == volume.claim_uid().map(Uid::new);
+    is_going && is_bound
+}
+
+/// Whether the data is destroyed as soon as the claim is gone.
+fn is_doomed(item: &DeletedVolume, volume: &Volume<'_>) -> bool {
     let is_left_to_trash = volume.object.label(keys::LABEL) == Some("true");
-    is_going && is_bound && volume.goes_with_claim() && !is_left_to_trash && volume.possible_loss().is_none()
+    loses_claim(item, volume)
+        && volume.goes_with_claim()
+        && !is_left_to_trash
+        && volume.possible_loss().is_none()
+}
+
+/// Whether the disk stays when the claim is gone. `expiring` are the disks that other volumes can destroy.
+fn is_retained(item: &DeletedVolume, volume: &Volume<'_>, expiring: &[Disk]) -> bool {
+    loses_claim(item, volume)
+        && volume.policy == Reclaim::Retain
+        && volume.possible_loss().is_none()
+        && !volume.is_exposed_despite_retain()
+        && volume.disk().is_none_or(|disk| !expiring.iter().any(|other| other.may_be(&disk)))
 }
 
 fn resource() -> ApiResource {

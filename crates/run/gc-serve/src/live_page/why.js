@@ -11,13 +11,14 @@ const searches = new Map();
 
 function newSearch(namespace) {
   const search = { diagnosis: NO_DIAGNOSIS, groups: [] };
-  const onAnswer = (answer) => {
+  const onAnswer = (answer, readAt) => {
     const finalizers = search.groups.map(({ finalizer }) => finalizer);
-    search.diagnosis = { ...answer, state: "read", readAt: Date.now(), finalizers };
+    search.diagnosis = { ...answer, state: "read", readAt, finalizers };
   };
   const onError = (error, isAbsent) => {
+    // The last answer stays, with its warnings.
     search.diagnosis = isAbsent ? { ...NO_DIAGNOSIS, state: "absent" } :
-      { ...NO_DIAGNOSIS, state: "failed", gaps: [`The causes were not read: ${error.message}`] };
+      { ...search.diagnosis, state: "failed", gaps: [`The causes were not read: ${error.message}`] };
   };
   search.ask = slowSearch("/ui/why", { namespace }, onAnswer, onError);
   return search;
@@ -37,7 +38,7 @@ export function readDiagnosis(namespace, groups, onChange) {
 /// The answer for one object, with a `state` as above.
 export async function askWhy({ apiVersion, kind, namespace = "", name }) {
   try {
-    return { ...await get("/ui/why", { apiVersion, kind, namespace, name }), state: "read" };
+    return { ...await get("/ui/why", { apiVersion, kind, namespace, name }), state: "read", readAt: Date.now() };
   } catch (error) {
     return { state: "failed", error: error.message };
   }

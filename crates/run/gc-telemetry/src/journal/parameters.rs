@@ -10,6 +10,8 @@ use jiff::Timestamp;
 const DEFAULT_PERIOD: Duration = Duration::from_secs(3_600);
 /// The number of objects without `limit`, and of causes without `causes`.
 const DEFAULT_LIMIT: usize = 100;
+/// The number of deletions outside of cascades without `others`.
+const DEFAULT_OTHERS: usize = 10;
 
 /// A query parameter that is unknown or has an invalid value.
 #[derive(Debug, thiserror::Error)]
@@ -27,6 +29,7 @@ pub(super) fn parse(
     let ago = |period: Duration| now.checked_sub(period).unwrap_or_default().max(Timestamp::UNIX_EPOCH);
     let mut query = DeletionQuery::default();
     (query.since, query.objects_max, query.causes_max) = (ago(DEFAULT_PERIOD), DEFAULT_LIMIT, DEFAULT_LIMIT);
+    query.others_max = DEFAULT_OTHERS;
     for (key, value) in parameters {
         let invalid = |expected| InvalidParameter { key: key.clone(), value: value.clone(), expected };
         match key.as_str() {
@@ -37,6 +40,7 @@ pub(super) fn parse(
             "search" => value.clone_into(&mut query.search),
             "limit" => query.objects_max = value.parse().map_err(|_| invalid("a number"))?,
             "causes" => query.causes_max = value.parse().map_err(|_| invalid("a number"))?,
+            "others" => query.others_max = value.parse().map_err(|_| invalid("a number"))?,
             "since" => {
                 let time =
                     value.parse().map(Duration::from_secs).map(ago).or_else(|_| value.parse::<Timestamp>());
@@ -50,7 +54,7 @@ pub(super) fn parse(
             }
             _ => {
                 return Err(invalid(
-                    "since, namespace, because, type, name, search, limit, causes or continue",
+                    "since, namespace, because, type, name, search, limit, causes, others or continue",
                 ));
             }
         }
