@@ -439,13 +439,14 @@ fn x1_foreground_deletion_that_nobody_finishes() {
         > deployment.apps/web has been terminating for 3d.
         >
         > Finalizer foregroundDeletion on deployment.apps/web
-        >   Controller   the garbage collector, which runs: node-1 holds the Lease kube-system/kube-controller-manager
-        >   Destroys     when the controller finishes: the object's dependents
-        >   Fix          if the controller has overlooked the deletion, a change makes it look again:
+        >   Controller   the garbage collector, which may or may not run: node-1 holds the Lease kube-system/kube-controller-manager, but that shows only that the process lives, not that this controller works
+        >   Reason       it has no dependents, so the garbage collector only has to remove the finalizer
+        >   Fix          if it stays, check that a garbage collector runs: kube-controller-manager or gc-daemon
+        >                if the controller has overlooked the deletion, a change makes it look again:
         >                  kubectl annotate --overwrite deployment.apps/web -n shop kubectl-gc/wake=1008 --kubeconfig=KUBECONFIG
-        >                or let the object go before its dependents:
+        >                or let the object go before any dependents:
         >                  kubectl delete --cascade=background deployment.apps/web -n shop --kubeconfig=KUBECONFIG
-        >   If removed   the object is deleted before its dependents, which are deleted in the background
+        >   If removed   the object goes
         > exit status 2
     "#]]);
 }

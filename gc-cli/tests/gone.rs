@@ -199,3 +199,18 @@ fn history_is_not_read_for_a_terminating_object() {
     assert!(0 < watches("secret/key @shop"));
     assert_eq!(watches("secret/key @shop finalizers=[example.com/hold] deleting"), 0);
 }
+
+#[test]
+fn hook_is_quoted_with_its_deletion_policy() {
+    let (front, _) = start(
+        r#"ns/shop
+        post /api/v1/namespaces/shop/configmaps {"metadata":{"name":"setup","annotations":{"helm.sh/hook-delete-policy":"hook-succeeded"}}}
+        delete cm/setup @shop"#,
+    );
+    let (answer, _) = run(&front, "why cm/setup");
+    assert!(
+        answer.contains("declared when it is to be deleted: helm.sh/hook-delete-policy=hook-succeeded."),
+        "{answer}"
+    );
+    assert!(answer.contains("Only if it was meant to stay, take that back before"), "{answer}");
+}

@@ -43,6 +43,23 @@ fn x1_temporary_list_error_proves_nothing() {
     assert!(output.contains("Reason   etcdserver: request timed out"), "{output}");
 }
 
+#[test]
+fn x1_object_that_cannot_be_decrypted_is_named() {
+    let (front, _) = start("secret/a @shop\nstopped namespace-controller\ndelete ns/shop");
+    let message = "failed to read one or more secrets from the storage: StorageError: corrupt object, Code: 7, Key: \
+        /registry/secrets/shop/lost, ResourceVersion: 0, AdditionalErrorMsg: data from the storage is not transformable";
+    let effect = Effect::Status {
+        code: 500,
+        reason: "StorageReadError".into(),
+        message: message.into(),
+        retry_after_s: None,
+    };
+    front.with(|server| server.faults.push(FaultRule::new("*/secrets", effect)));
+    let (output, _) = run(&front, "why ns/shop");
+    assert!(output.contains("cannot decrypt or decode secret/lost -n shop"), "{output}");
+    assert!(output.contains("is stuck") && !output.contains("try again"), "{output}");
+}
+
 /// kube-apiserver returns 400 if a webhook denies a request without setting a status code. It also returns 400 if a
 /// webhook does not support dry runs. Only the first case must be reported as a refused change.
 #[test]
@@ -219,7 +236,7 @@ fn x1_missing_permission_is_reported() {
         >   Destroys     when the controller finishes: the object's dependents
         >   Fix          if the controller has overlooked the deletion, a change makes it look again:
         >                  kubectl annotate --overwrite deployment.apps/web -n shop kubectl-gc/wake=1007 --kubeconfig=KUBECONFIG
-        >                or let the object go before its dependents:
+        >                or let the object go before any dependents:
         >                  kubectl delete --cascade=background deployment.apps/web -n shop --kubeconfig=KUBECONFIG
         >   If removed   the object is deleted before its dependents, which are deleted in the background
         >

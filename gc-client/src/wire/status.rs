@@ -37,10 +37,18 @@ pub fn parse_status(code: u16, retry_after: Option<Duration>, body: &[u8]) -> St
     };
     let details = body_status.details.unwrap_or_default();
     let asked_to_wait = details.retry_after_seconds.filter(|seconds| *seconds > 0);
+    let mut message = body_status.message.unwrap_or_default();
+    // Before Kubernetes 1.37, only the causes name the object that cannot be read.
+    if body_status.reason.as_deref() == Some("StorageReadError")
+        && let Some(cause) = details.causes[0]["message"].as_str()
+        && !message.contains(cause)
+    {
+        message = format!("{message}: {cause}");
+    }
     fit_to_show(Status {
         code: if code == 0 { body_status.code.unwrap_or(0) } else { code },
         reason: body_status.reason.unwrap_or_default(),
-        message: body_status.message.unwrap_or_default(),
+        message,
         name: details.name.unwrap_or_default(),
         kind: details.kind.unwrap_or_default(),
         group: details.group.unwrap_or_default(),
@@ -89,6 +97,8 @@ struct StatusDetails {
     group: Option<String>,
     uid: Option<String>,
     retry_after_seconds: Option<u32>,
+    #[serde(default)]
+    causes: Value,
 }
 
 /// Replaces a web page, such as a proxy's error page, with its title.
@@ -145,6 +155,20 @@ mod tests {
         // The `Retry-After` header takes precedence over `retryAfterSeconds` in the body.
         let header = Some(Duration::from_secs(1));
         assert_eq!(parse_status(429, header, body).retry_after, header);
+    }
+
+    #[test]
+    fn storage_error_names_its_key_once() {
+        for message in ["failed to read", "failed to read: Key: /a"] {
+            let body = serde_json::json!({
+                "kind": "Status", "apiVersion": "v1", "reason": "StorageReadError", "message": message,
+                "details": {"causes": [{"message": "Key: /a"}]},
+            });
+            assert_eq!(
+                parse_status(500, None, body.to_string().as_bytes()).message,
+                "failed to read: Key: /a"
+            );
+        }
     }
 
     #[test]

@@ -63,6 +63,7 @@ impl Effect {
             | Step::AskAbout(_)
             | Step::AskAboutContents(_)
             | Step::TryAgain
+            | Step::RepairStorage
             | Step::FindPod(_)
             | Step::CheckPermission(_)
             | Step::CannotCreate { .. }

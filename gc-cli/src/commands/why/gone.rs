@@ -131,7 +131,12 @@ impl<'a> Gone<'a> {
         // The object itself is missing, even if a sync has made the first of its deletion again.
         let command = past.undo_command(&disks).unwrap_or_else(|| print::undo_command(past.record));
         let deadline = if past.root.trashed_s.is_some() { "it expires" } else { "the API server forgets it" };
-        out.advise(&format!("To take that back, before {deadline}:"), command);
+        let purpose = if self.declared_lifetime().is_some() {
+            "Only if it was meant to stay, take that back"
+        } else {
+            "To take that back,"
+        };
+        out.advise(&format!("{purpose} before {deadline}:"), command);
     }
 
     /// The same, in short, for the predecessor of an object that exists. Returns whether it offers `undo`.
@@ -148,9 +153,23 @@ impl<'a> Gone<'a> {
 
     /// What the last state shows of a program that can have deleted the object. Anybody else can have done it too.
     fn clue(&self) -> Option<String> {
-        let root = self.past.as_ref().filter(|_| matches!(self.cause.trigger, Trigger::Request))?.root;
+        let root = self.requested_root()?;
         let subject = if root.uid == self.id.uid { "it".into() } else { print::name(root) };
-        Some(format!("A clue, not a proof: {subject} {}.", describe_manager(&root.object()?)?))
+        let clue = self.declared_lifetime().or_else(|| describe_manager(&root.object()?))?;
+        Some(format!("A clue, not a proof: {subject} {clue}."))
+    }
+
+    /// The first object of the deletion, if a user or a controller has deleted that.
+    fn requested_root(&self) -> Option<&'a Record> {
+        let past = self.past.as_ref()?;
+        matches!(self.cause.trigger, Trigger::Request).then_some(past.root)
+    }
+
+    /// The end of a sentence that quotes when that object was meant to be deleted.
+    fn declared_lifetime(&self) -> Option<String> {
+        let object = self.requested_root()?.object()?;
+        let (key, value) = object.annotations().find(|(key, _)| key.ends_with("/hook-delete-policy"))?;
+        Some(format!("was a hook, and declared when it is to be deleted: {key}={}", value.as_str()?))
     }
 
     fn when(&self) -> String {

@@ -41,7 +41,8 @@ const DROPPED: [&str; 10] = [
 ];
 
 /// Outside of `metadata`, a string is kept only if its key ends with one of these.
-const KEPT_ENDINGS: [&str; 24] = [
+const KEPT_ENDINGS: [&str; 25] = [
+    "accessmodes",
     "name",
     "names",
     "namespace",

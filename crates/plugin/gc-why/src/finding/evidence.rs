@@ -115,6 +115,13 @@ pub(crate) enum Evidence {
     /// These resources cannot be listed in a missing namespace.
     UnlistedLeftovers(Vec<String>),
     HiddenDependents,
+    NoDependents,
+    OlderThanDefinition {
+        created_s: i64,
+        defined_s: i64,
+    },
+    /// The API server cannot decrypt or decode this object.
+    Corrupt(ObjectId),
     UnusedClaim,
     UnusedVolume {
         is_bound: bool,
@@ -244,6 +251,7 @@ pub(crate) enum Removal {
     Unknown,
     UnusedClaim,
     UnusedVolume,
+    NoDependents,
 }
 
 impl Removal {

@@ -92,6 +92,8 @@ pub(crate) enum Proof {
     /// gc-daemon has stopped, and may have replaced this controller of kube-controller-manager.
     MayBeTurnedOff,
     Lease(Lease),
+    /// A Lease is renewed, but nothing shows that this controller of its holder works.
+    OnlyLease,
     /// The names are separated by commas.
     NoLease(&'static str),
     DaemonNamespaces(Vec<String>),

@@ -42,6 +42,7 @@ pub(crate) enum Step {
     AskAgain,
     AskAbout(ObjectId),
     TryAgain,
+    RepairStorage,
     TryDeletion(ObjectId),
 
     // Making a program run.

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::Outlook;
 use crate::controller::service;
-use crate::facts::{Facts, Holders};
+use crate::facts::{Facts, Holders, Kind};
 use crate::finding::{Cause, Evidence, Finding, Program, Standing, State, Step};
 use crate::words::one_line;
 
@@ -38,12 +38,28 @@ pub(crate) fn explain(facts: &Facts, name: &str, error: &str) -> Finding {
     if let Some(kind) = kind.filter(|_| error.contains("conversion webhook")) {
         return Finding { cause, ..conversion(facts, &kind.object("", ""), error) };
     }
+    if let Some(object) = kind.and_then(|kind| corrupt_object(kind, error)) {
+        let evidence = vec![Evidence::Corrupt(object), Evidence::Error(one_line(error))];
+        let steps = vec![Step::RepairStorage];
+        return Finding { evidence, steps, outlook: Outlook::Stuck, ..Finding::new(cause, Vec::new()) };
+    }
     // Other errors, such as a timeout, may be temporary.
     Finding {
         evidence: vec![Evidence::Error(one_line(error))],
         steps: vec![Step::TryAgain],
         ..Finding::new(cause, Vec::new())
     }
+}
+
+/// The object in an error such as "StorageError: corrupt object, Code: 7, Key: /registry/secrets/shop/tls, …".
+fn corrupt_object(kind: &Kind, error: &str) -> Option<ObjectId> {
+    let (_, rest) = error.split_once("corrupt object")?;
+    let (_, rest) = rest.split_once("Key: ")?;
+    let (key, _) = rest.split_once(", ")?;
+    let mut parts = key.rsplit('/');
+    let name = parts.next()?;
+    let namespace = if kind.namespaced { parts.next()? } else { "" };
+    Some(kind.object(namespace, name))
 }
 
 /// Explains a failed conversion of the kind of `object`.

@@ -16,6 +16,8 @@ mod grant;
 pub(crate) mod hold;
 pub(crate) mod in_use;
 mod late_user;
+mod leftover;
+mod mounts;
 mod namesake;
 pub(crate) mod namespace;
 pub(crate) mod not_deleted;
@@ -123,6 +125,8 @@ pub(crate) static RULES: &[Rule] = &[
     Rule::Subject(gone::owner_in_other_namespace),
     Rule::Subject(gone::leftovers),
     Rule::Subject(comeback::comeback),
+    Rule::Subject(leftover::older_than_definition),
+    Rule::Subject(mounts::errors),
     Rule::Subject(namesake::terminating_namesake),
 ];
 

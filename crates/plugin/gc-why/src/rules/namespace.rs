@@ -173,7 +173,7 @@ pub(super) fn without_contents(end: &End<'_>) -> Vec<Finding> {
         finding.quote_signs(facts, sample);
         if !holders.forbidden.is_empty() {
             finding.advise(Step::AskSomebody { namespace: id.clone(), may_see_some: true });
-        } else if finding.steps.is_empty() && !is_long {
+        } else if finding.steps.is_empty() && !is_long && holders.broken.is_empty() {
             finding.advise(Step::WaitForNamespaceController);
         }
     }

@@ -1,5 +1,6 @@
 //! Volumes that the trash keeps, and claims that wait for one.
 
+use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, VOLUME_FINALIZER};
 use gc_claims::{ClaimPhase, VolumeClaim};
 use gc_loss::volume::{
@@ -211,15 +212,22 @@ fn retained_for_rescue(facts: &Facts, volume: &Volume<'_>, since: String) -> Fin
     if volume.phase == Phase::Bound {
         finding.advise(Step::FinishRescue(id_of(volume)));
     } else if volume.claim.is_some() && waiting_claim(facts, volume).is_none() {
-        finding.advise(Step::RestoreClaimOf(id_of(volume)));
-        finding.advise(Step::AbandonRescue(id_of(volume)));
+        match other_user(facts, volume) {
+            Some(user) => finding.note(user),
+            None => {
+                finding
+                    .advise_all(&[Step::RestoreClaimOf(id_of(volume)), Step::AbandonRescue(id_of(volume))]);
+            }
+        }
     }
     finding
 }
 
 fn retained(facts: &Facts, volume: &Volume<'_>) -> Finding {
     let mut finding = new_finding(TrashState::Retained, volume);
-    if volume.claim.is_some() {
+    if let Some(user) = other_user(facts, volume) {
+        finding.note(user);
+    } else if volume.claim.is_some() {
         finding.advise(Step::RestoreClaimOf(id_of(volume)));
     }
     if volume.is_protected() || waiting_claim(facts, volume).is_some() {
@@ -234,6 +242,20 @@ fn retained(facts: &Facts, volume: &Volume<'_>) -> Finding {
         ));
     }
     finding
+}
+
+/// Names the claim that has the disk through another volume. `restore` refuses to give such a disk to a second claim.
+fn other_user(facts: &Facts, volume: &Volume<'_>) -> Option<Evidence> {
+    if volume.object.has("spec.accessModes", "ReadWriteMany") {
+        return None;
+    }
+    let is_user = |other: &Volume<'_>| {
+        other.phase == Phase::Bound && other.object[DISK_FIELD] == volume.object[DISK_FIELD]
+    };
+    let other = on_same_disk(facts, volume)?.into_iter().find(is_user)?;
+    let text =
+        format!("the claim {} has this disk now, through persistentvolume/{}", other.claim?, other.name);
+    Some(Evidence::VolumeProblem(id_of(volume), text))
 }
 
 fn unreleased(facts: &Facts, volume: &Volume<'_>) -> Finding {

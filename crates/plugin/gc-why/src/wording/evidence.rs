@@ -133,6 +133,14 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         )),
         Evidence::Collected(it) => return collected::rows(view, it),
         Evidence::HiddenDependents => Reason.says("a dependent that you may not list can hold it"),
+        Evidence::NoDependents => Reason.says("it has no dependents, so the garbage collector only has to remove the finalizer"),
+        Evidence::OlderThanDefinition { created_s, defined_s } => Reason.says(format!(
+            "it was created {} ago, but its definition only {} ago: it has stayed in etcd when an earlier definition was \
+             removed by force",
+            view.age(*created_s),
+            view.age(*defined_s)
+        )),
+        Evidence::Corrupt(object) => Reason.says(format!("the API server cannot decrypt or decode {}", object.shown(""))),
         Evidence::UnusedClaim => Reason.says("no pod on a node uses it"),
         Evidence::UnusedVolume { is_bound } => Reason.says(format!("it has no claim{}", only(*is_bound, ", but its phase is still Bound"))),
 
@@ -229,6 +237,7 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
             Removal::Known(entry) => format!("{}{}", only(!entry.known.is_certain, "probably "), entry.known.loss),
             Removal::Unknown => "whatever the controller would have cleaned up stays".into(),
             Removal::UnusedClaim => "the claim goes at once, and its volume too unless its reclaim policy is Retain".into(),
+            Removal::NoDependents => "the object goes".into(),
             Removal::UnusedVolume => "the disk may stay in the storage system".into(),
         }),
         Evidence::IfForced { has_stopped: true } => Label::IfForced.says("its volumes may stay mounted, and its address in use"),

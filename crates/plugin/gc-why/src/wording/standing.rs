@@ -109,6 +109,7 @@ pub(super) fn proof(it: &Proof) -> String {
         Proof::MayBeTurnedOff => {
             "--controllers of kube-controller-manager may turn this controller off".into()
         }
+        Proof::OnlyLease => "that shows only that the process lives, not that this controller works".into(),
         Proof::NoLease(names) => format!("there is no Lease {}", names.replace(',', " or ")),
         Proof::DaemonNamespaces(patterns) => {
             format!("gc-daemon runs with --namespaces={}", patterns.join(","))

@@ -95,6 +95,10 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::AskAgain => Fix.says("ask again when they are terminating"),
         Step::AskAbout(object) => on("if you mean that one, ask with its API group", "gc why", object),
         Step::TryAgain => Fix.says("try again; if the error stays, repair the program that serves them"),
+        Step::RepairStorage => Fix.says(
+            "if it is encrypted, give all API servers its key again, in their EncryptionConfiguration or KMS; otherwise an \
+             administrator has to restore it from a backup of etcd, or to give it up",
+        ),
         Step::TryDeletion(object) => {
             on("see whether the API server refuses the deletion; if it does not, delete the object yourself", "delete --dry-run=server", object)
         }
@@ -301,7 +305,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         Step::LetOwnerGo(owner) => on("let the owner go first; its dependents are then deleted for good, also those that are still at work", "delete --cascade=background", owner),
         Step::LetOwnerGoUnfinished(owner) => on("or, if the Job need not finish, let the owner go, which deletes the Job", "delete --cascade=background", owner),
         Step::LetRecordedOwnerGo(owner) => on("or let the owner go; gc-daemon keeps what it could not release, but the built-in garbage collector would delete that", "delete --cascade=background", owner),
-        Step::StopWaiting(owner) => on("or let the object go before its dependents", "delete --cascade=background", owner),
+        Step::StopWaiting(owner) => on("or let the object go before any dependents", "delete --cascade=background", owner),
         Step::DeletePodWhenDone(pod) => on("once its work is done, delete the pod; the claim then goes too", "delete", pod),
         Step::LetPodGo(pod) => on("let the pod go first", "delete --cascade=background", pod),
         Step::RepairTask(task) => on("remove the cause of its failure", "describe", task),

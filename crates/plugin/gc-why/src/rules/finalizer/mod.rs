@@ -16,7 +16,10 @@ use crate::finding::{Evidence, Finding, Price, Removal, Step, When};
 /// Adds what is lost when the controller finishes, and if its finalizer is removed instead.
 pub(crate) fn add_consequences(case: &Case<'_>, finding: &mut Finding) {
     let objects = &case.end.group.objects;
-    finding.prices.extend(Price::finishing(When::ControllerFinishes, case.finalizer, objects));
+    let is_alone = silent::has_no_dependents(case);
+    if !is_alone {
+        finding.prices.extend(Price::finishing(When::ControllerFinishes, case.finalizer, objects));
+    }
     // Other deletions can lack the same object.
     let creates = finding.steps.iter().any(|step| matches!(step, Step::Create { .. }));
     let first = objects.first().filter(|_| creates || case.controller.state().is_down());
@@ -29,6 +32,7 @@ pub(crate) fn add_consequences(case: &Case<'_>, finding: &mut Finding) {
     finding.note(Evidence::IfRemoved(match silent::is_unused(case) {
         true if case.finalizer == CLAIM_FINALIZER => Removal::UnusedClaim,
         true => Removal::UnusedVolume,
+        false if is_alone => Removal::NoDependents,
         false => Removal::of(case.controller.entry),
     }));
 }

@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use crate::Outlook;
 use crate::case::{Case, End};
-use crate::facts::Missing;
-use crate::finding::{Evidence, Finding, Resort, State, Step, stuck_if};
+use crate::facts::{Answer, Missing, Question};
+use crate::finding::{Evidence, Finding, Proof, Resort, State, Step, stuck_if};
 use crate::rules::faults;
 use crate::signs::message::Message;
 use crate::signs::references::{self, is_remote};
@@ -33,7 +33,10 @@ pub(crate) fn unused_volume(case: &Case<'_>, finding: &mut Finding) -> Option<Ou
     finding.note(evidence);
     match case.controller.state() {
         State::Healthy if case.age_s < LASTING_S => finding.advise(Step::WaitOrReadLog),
-        State::Healthy => touch(case, finding),
+        State::Healthy => {
+            doubt_lease(finding);
+            touch(case, finding);
+        }
         _ => finding.advise(Step::CheckControllerManager { alternative }),
     }
     if LASTING_S <= case.age_s {
@@ -60,6 +63,41 @@ pub(super) fn is_unused(case: &Case<'_>) -> bool {
     !sample.is_empty() && sample.iter().all(is_unused)
 }
 
+/// Whether it is certain that a foreground deletion has nothing to delete.
+pub(super) fn has_no_dependents(case: &Case<'_>) -> bool {
+    let End { holders, sample, group, .. } = case.end;
+    let is_alone = |object: &&Value| {
+        let question = Question::Dependents(ObjectId::of(object));
+        case.facts.can_answer(&question)
+            && matches!(case.facts.ask_last(question), Some(Answer::Dependents(all)) if all.is_empty())
+    };
+    case.finalizer == FOREGROUND_FINALIZER
+        && holders.is_complete
+        && sample.len() == group.count
+        && sample.iter().all(is_alone)
+}
+
+/// One process runs many controllers, and renews its Lease even if one of them hangs or is turned off. So after a long
+/// silence, a Lease alone no longer proves that the controller runs.
+fn doubt_lease(finding: &mut Finding) {
+    for evidence in &mut finding.evidence {
+        if let Evidence::Controller(identity) = evidence
+            && identity.standing.state == State::Healthy
+            && has_only_leases(&identity.standing.proof)
+        {
+            identity.standing.state = State::Unknown;
+            identity.standing.proof = identity.standing.proof.clone().but(Proof::OnlyLease);
+        }
+    }
+}
+
+fn has_only_leases(proof: &Proof) -> bool {
+    match proof {
+        Proof::And(both) => both.iter().all(has_only_leases),
+        _ => matches!(proof, Proof::Lease(_)),
+    }
+}
+
 /// The last rule. Once nothing has changed for long, it says what to check, and gives the last resort.
 pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
     let Case { facts, controller, .. } = case;
@@ -73,6 +111,10 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
     }
     if case.finalizer == FOREGROUND_FINALIZER && !case.end.holders.forbidden.is_empty() {
         finding.note(Evidence::HiddenDependents);
+    }
+    let is_alone = has_no_dependents(case);
+    if is_alone {
+        finding.note(Evidence::NoDependents);
     }
     if controller.standing.steps.contains(&Step::CheckDaemon) {
         finding.advise(Step::CheckDaemon);
@@ -90,7 +132,8 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
             finding.note(Evidence::Unchanged(since_s.max(last_s.unwrap_or(since_s))));
         }
         false if workload.is_some() => finding.note(Evidence::NoReaction),
-        _ => {}
+        false => doubt_lease(finding),
+        true => {}
     }
     let adder = case.end.sample.first().and_then(|it| writers::adder(it, case.finalizer));
     finding.evidence.extend(
@@ -105,7 +148,9 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
         finding.advise(Step::CheckAwaited);
     }
     // The table knows the usual cause, which is only a guess, and no use once the controller names another.
-    if !said.iter().any(|it| is_failure(&it.text) || it.is_about_others()) {
+    if is_alone {
+        finding.advise(Step::CheckCollector);
+    } else if !said.iter().any(|it| is_failure(&it.text) || it.is_about_others()) {
         finding.advise_all(controller.entry.and_then(|it| it.check()).map(Step::Hint).as_slice());
     }
     let resort = match workload {
