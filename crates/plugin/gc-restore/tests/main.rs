@@ -99,6 +99,42 @@ fn reasons(entries: &[Entry], name: &str) -> (Action, Vec<&'static str>) {
     (entry.action, entry.remarks.iter().map(|it| it.reason).collect())
 }
 
+/// ConfigMaps of which each is the owner of the next.
+fn chain(length: usize) -> Vec<Value> {
+    let link = |number: usize| {
+        let owner =
+            |it| json!({"apiVersion": "v1", "kind": "ConfigMap", "name": format!("c{it}"), "uid": "old"});
+        let owners = Vec::from_iter(number.checked_sub(1).map(owner));
+        let metadata = json!({"name": format!("c{number}"), "ownerReferences": owners});
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
+    };
+    (0..length).map(link).collect()
+}
+
+#[test]
+fn work_for_a_chain_grows_linearly() {
+    let [short, long] = [20, 200].map(|length| {
+        let mut cluster = Cluster::default();
+        let restore = cluster.plan(chain(length));
+        let allocations = allocation_counter::measure(|| drop(cluster.run(restore, |_| {}))).count_total;
+        let last = &cluster.objects[&("ConfigMap".into(), format!("c{}", length - 1))];
+        assert_eq!(last["metadata"]["ownerReferences"][0]["uid"], format!("new-c{}", length - 2));
+        allocations
+    });
+    assert!(long <= 12 * short, "{short} and {long} allocations");
+}
+
+#[test]
+fn slow_chain_notices_a_deleted_owner() {
+    let mut cluster = Cluster::default();
+    let restore = cluster.plan(chain(20));
+    let result = cluster.run(restore, |cluster| {
+        cluster.now += Duration::from_secs(1);
+        cluster.objects.retain(|(_, name), _| name != "c0");
+    });
+    assert_eq!([reasons(&result, "c0").0, reasons(&result, "c19").0], [Action::Fail; 2]);
+}
+
 #[test]
 fn owner_is_read_again_after_a_long_question() {
     let mut cluster = Cluster::default();

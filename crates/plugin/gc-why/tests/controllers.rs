@@ -163,6 +163,28 @@ fn x1_client_without_a_name_is_no_evidence() {
 }
 
 #[test]
+fn x1_objects_share_the_search_through_all_workloads() {
+    let [few, many] = [10, 100].map(|count| {
+        let mut cluster = base();
+        for number in 0..count {
+            cluster = cluster.workload(&format!("shop-{number}"), &json!([]));
+        }
+        let ids = (0..count)
+            .map(|number| gc_api::ObjectId::new("acme.io/v1", "Widget", "shop", &format!("w{number}"), ""));
+        let ids = Vec::from_iter(ids);
+        let allocations = allocation_counter::measure(|| {
+            let (_, names) = cluster.gather(|facts| {
+                let controllers = ids.iter().map(|id| gc_why::find_controller(facts, FINALIZER, id));
+                Vec::from_iter(controllers.map(|it| it.name().map(String::from)))
+            });
+            assert!(names.iter().all(|name| name.as_deref() == Some("acme-operator")), "{names:?}");
+        });
+        allocations.count_total
+    });
+    assert!(many <= 12 * few, "{few} and {many} allocations");
+}
+
+#[test]
 fn x1_controller_that_writes_is_not_gone() {
     let cluster =
         Cluster::default().put("ClusterRole other", json!({})).put("Widget shop/a", added_by("kopf", 1));

@@ -124,8 +124,11 @@ impl FinalizerEntry {
     }
 
     fn best(finalizer: &str, applies: impl Fn(&FinalizerEntry) -> bool) -> Option<FinalizerEntry> {
-        let matching = FinalizerEntry::all().filter(|it| applies(it) && matches(it.known.pattern, finalizer));
-        matching
+        // A diagnosis of many objects does this thousands of times, so only the matching rows are parsed.
+        let rows = FinalizerEntry::rows()
+            .filter(|row| row.split_once('\t').is_some_and(|(pattern, _)| matches(pattern, finalizer)));
+        rows.filter_map(FinalizerEntry::parse)
+            .filter(applies)
             .max_by_key(|it| (!it.group.is_empty(), it.known.pattern == finalizer, it.known.pattern.len()))
     }
 
@@ -134,8 +137,8 @@ impl FinalizerEntry {
         FinalizerEntry { destroys, ..self }
     }
 
-    fn all() -> impl Iterator<Item = FinalizerEntry> {
-        FINALIZERS.lines().skip(1).filter_map(FinalizerEntry::parse)
+    fn rows() -> impl Iterator<Item = &'static str> {
+        FINALIZERS.lines().skip(1)
     }
 
     fn parse(line: &'static str) -> Option<FinalizerEntry> {
@@ -197,8 +200,10 @@ mod tests {
             assert!(["certainty", "known", "probably"].contains(&columns[14]), "{line}");
             assert!(columns.iter().all(|text| !text.ends_with('.') && text.trim() == *text), "{line}");
         }
-        let patterns: hashbrown::HashSet<_> =
-            FinalizerEntry::all().map(|it| (it.known.pattern, it.group)).collect();
+        let patterns: hashbrown::HashSet<_> = FinalizerEntry::rows()
+            .filter_map(FinalizerEntry::parse)
+            .map(|it| (it.known.pattern, it.group))
+            .collect();
         assert_eq!(patterns.len(), with_controller().count() - 1, "a finalizer is in the table twice");
     }
 
@@ -245,7 +250,9 @@ mod tests {
 
     #[test]
     fn x1_advice_holds_for_a_running_controller() {
-        for KnownFinalizer { pattern, fix, .. } in FinalizerEntry::all().map(|it| it.known) {
+        for KnownFinalizer { pattern, fix, .. } in
+            FinalizerEntry::rows().filter_map(FinalizerEntry::parse).map(|it| it.known)
+        {
             let mut words = fix.split(|it: char| !it.is_alphabetic());
             assert!(
                 !words.any(|it| ["start", "restart", "install", "reinstall", "release"].contains(&it)),

@@ -37,6 +37,13 @@ pub struct Write {
 }
 
 impl Write {
+    /// Whether the reply may be a `PartialObjectMetadata`. Secrets and ConfigMaps can be large, and no later write depends
+    /// on their stored data. The last step reads them whole.
+    pub fn is_metadata_enough(&self) -> bool {
+        let resource = &self.target.resource;
+        matches!((resource.group.as_str(), resource.kind.as_str()), ("", "Secret" | "ConfigMap"))
+    }
+
     /// The request that can follow this one at once, to get ahead of an operator. `stored` is the server's reply. If the
     /// caller does not send it, the next step does.
     pub fn follow_up(&self, stored: &Value) -> Option<Write> {

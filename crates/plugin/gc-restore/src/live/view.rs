@@ -78,6 +78,23 @@ impl<'a> View<'a> {
         view
     }
 
+    /// The view with the `skips` of an earlier one that [was calm](View::is_calm), if nothing can have changed these.
+    pub(crate) fn calm(
+        archive: &'a Archive,
+        order: &'a Order,
+        live: &'a Live,
+        options: &'a Options,
+        skips: Vec<Option<Skip>>,
+    ) -> View<'a> {
+        let (adoptees, going, at_risk) = Default::default();
+        View { archive, order, live, options, skips, still_deleting: None, adoptees, going, at_risk }
+    }
+
+    /// Whether no live object is about to be deleted, and no rollout is being restored.
+    pub(crate) fn is_calm(&self) -> bool {
+        self.going.is_empty() && self.at_risk.is_empty() && self.adoptees.is_empty()
+    }
+
     /// A controller does not make the members of a rollout again. What they own stays left out.
     fn include_members(&mut self) {
         for (member, workload) in self.order.rollouts.members() {

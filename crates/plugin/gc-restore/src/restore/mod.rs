@@ -1,6 +1,7 @@
 //! The state machine of a restore: it says what to read and to write, and the caller sends the requests.
 
 mod account;
+mod chain;
 mod checks;
 mod gate;
 mod going_back;
@@ -20,6 +21,7 @@ use gc_api::{ApiResource, ObjectExt, Target};
 use serde_json::Value;
 
 pub use self::account::{Account, ClaimAccount, StorageRead};
+use self::chain::{Chain, needed_by};
 use self::gate::Gate;
 pub use self::gate::GatedStep;
 pub use self::preparation::{Preparation, Prepared};
@@ -85,6 +87,15 @@ struct Sent {
     replacements: Replacements,
 }
 
+impl Sent {
+    fn of(Decision { action, findings, delay, creation, .. }: &Decision<'_>) -> Sent {
+        let replacements = creation.as_ref().map(|it| it.replacements.clone()).unwrap_or_default();
+        let mut findings = findings.clone();
+        findings.extend(delay.clone());
+        Sent { action: *action, findings, replacements }
+    }
+}
+
 /// One restore.
 pub struct Restore {
     archive: Archive,
@@ -99,6 +110,7 @@ pub struct Restore {
     /// The applications that were found to have both empty and rescued disks.
     mixed: BTreeMap<Key, MixedDisks>,
     gate: Gate,
+    chain: Option<Chain>,
     /// When the owners were read. `None` while they are being read again.
     owners_read_at: Option<Duration>,
     /// When a write last succeeded. `None` if that was since the last step.
@@ -137,6 +149,7 @@ impl Restore {
             pruning: BTreeSet::new(),
             mixed: BTreeMap::new(),
             gate: Gate::default(),
+            chain: None,
             owners_read_at: Some(Duration::ZERO),
             progress_at: None,
             is_verified: true,
@@ -207,6 +220,7 @@ impl Restore {
         // Any 404 will do, also that for a deleted definition: a restore deletes and overwrites nothing because of it.
         let read = read.or_else(|error| if error.code == 404 { Ok(None) } else { Err(error) });
         let key = key_of(target);
+        self.chain = None;
         if let Ok(Some(claim)) = &read
             && let Some(receiver) = receiver_of(claim)
             && self.archive.find(&key).is_some()
@@ -239,10 +253,7 @@ impl Restore {
         let histories = self.histories.iter().enumerate();
         let mut decisions: Vec<Decision<'_>> = histories.map(|(index, it)| decide(view, index, it)).collect();
         rollout::hold_members(view, &mut decisions);
-        let mut needed_by = vec![Vec::new(); decisions.len()];
-        for (index, decision) in decisions.iter().enumerate() {
-            decision.needs.iter().for_each(|needed| needed_by[*needed].push(index));
-        }
+        let mut needed_by = needed_by(&decisions);
         let mut failed: Vec<usize> =
             (0..decisions.len()).filter(|it| decisions[*it].action == Action::Fail).collect();
         while let Some(needed) = failed.pop() {
@@ -302,8 +313,12 @@ impl Restore {
                 .reads
                 .retain(|key, _| !related.contains(key) && ![NAMESPACE, CLAIM].contains(&key.kind()));
             self.owners_read_at = None;
+            self.chain = None;
         }
         self.live.elapsed = now;
+        if let Some(writes) = self.follow_chain() {
+            return Step::Write(writes);
+        }
         self.end_status_waits(now);
         let unread = self.unread();
         if !unread.is_empty() {
@@ -327,14 +342,10 @@ impl Restore {
             return self.step(now);
         }
         if !writes.is_empty() {
-            let sent = writes.iter().map(|write| {
-                let Decision { action, findings, delay, creation, .. } = &decisions[write.item];
-                let replacements = creation.as_ref().map(|it| it.replacements.clone()).unwrap_or_default();
-                let mut findings = findings.clone();
-                findings.extend(delay.clone());
-                (write.item, Sent { action: *action, findings, replacements })
-            });
+            let chain = self.begin_chain(&view, &decisions, &writes);
+            let sent = writes.iter().map(|write| (write.item, Sent::of(&decisions[write.item])));
             (self.sent, self.is_verified) = (sent.collect(), false);
+            self.chain = chain;
             self.has_read_applications = false;
             return Step::Write(writes);
         }

@@ -8,6 +8,7 @@ use crate::decide::findings::{Failure, Findings, ObjectFinding, Wait};
 use crate::decide::write::{Method, Write};
 use crate::decide::{Action, History, status};
 use crate::live::cluster::{RequestError, StatusWrite};
+use crate::object::set;
 use crate::saved::body::Allocation;
 use crate::saved::bookkeeping::OBSERVED_GENERATION;
 
@@ -56,7 +57,10 @@ impl Restore {
                     Method::Patch => {}
                 }
                 count_patch(history, Wait::Undone);
-                self.live.reads.insert(key, Ok(Some(object)));
+                let earlier = self.live.reads.remove(&key).and_then(Result::ok).flatten();
+                if let Some(object) = complete(object, write, earlier) {
+                    self.live.reads.insert(key, Ok(Some(object)));
+                }
                 return;
             }
             Err(error) => error,
@@ -91,6 +95,16 @@ impl Restore {
             _ => history.failure = Some(Failure::Refused(error).into()),
         }
     }
+}
+
+/// Adds the content to a reply that has only metadata. `earlier` is the object before the write, if that is known.
+fn complete(mut reply: Value, write: &Write, earlier: Option<Value>) -> Option<Value> {
+    if reply["kind"] != "PartialObjectMetadata" {
+        return Some(reply);
+    }
+    let mut object = if write.method == Method::Create { write.body.clone() } else { earlier? };
+    set(&mut object, &["metadata"], reply["metadata"].take());
+    Some(object)
 }
 
 fn record(history: &mut History, action: Action, mut findings: Findings) {

@@ -84,8 +84,14 @@ fn other_users(
     workloads: &[&Value],
     permissions: &Permissions<'_>,
 ) -> (Option<ObjectId>, Option<Proof>) {
-    let has_role = |it: &&&Value| clues.is_of_kind && !is_helper(it) && permissions.dedicated(it).is_some();
-    let other = workloads.iter().find(has_role).map(|it| ObjectId::of(it));
+    let other = if clues.is_of_kind {
+        let key = format!("workloads with a role for {} {}", clues.id.api_version, clues.id.kind);
+        let with_role =
+            facts.filter_once(key, workloads, |it| !is_helper(it) && permissions.dedicated(it).is_some());
+        with_role.first().map(|it| ObjectId::of(it))
+    } else {
+        None
+    };
     let is_used =
         |account: (&str, &str)| workloads.iter().any(|it| (it.namespace(), service_account(it)) == account);
     let is_named = |name: &str| clues.entry.is_some_and(|it| it.is_workload(name));

@@ -13,6 +13,7 @@ use crate::signs::writers;
 use crate::vendors::{Habit, known};
 use crate::words::{distinctive, organization};
 
+#[derive(Clone)]
 pub(super) struct Clues<'a> {
     pub(super) id: ObjectId,
     pub(super) entry: Option<FinalizerEntry>,
@@ -88,6 +89,33 @@ impl<'a> Clues<'a> {
             container,
             id: id.clone(),
         }
+    }
+
+    /// The clues without the name and the UID of the object. Many objects have the same.
+    pub(super) fn anonymous(&self) -> Clues<'a> {
+        Clues { id: ObjectId::new(&self.id.api_version, &self.id.kind, "", "", ""), ..self.clone() }
+    }
+
+    /// A text that differs for clues that differ. The other fields determine those that it leaves out.
+    pub(super) fn fingerprint(&self, finalizer: &str) -> String {
+        let Clues {
+            id,
+            entry: _,
+            manager,
+            own_leases,
+            related_leases: _,
+            is_of_kind,
+            group,
+            container,
+            words,
+            installer,
+            key_prefixes,
+        } = self;
+        let leases = Vec::from_iter(own_leases.iter().map(|it| (it.namespace(), it.name())));
+        format!(
+            "{:?}",
+            (finalizer, id, manager, leases, is_of_kind, group, container, words, installer, key_prefixes)
+        )
     }
 
     /// Whether the table has the names of the controller's workload.

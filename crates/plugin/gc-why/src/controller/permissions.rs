@@ -41,11 +41,19 @@ impl<'a> Permissions<'a> {
             lists.map(|it| facts.list(&format!("{it}.rbac.authorization.k8s.io"), "").ok());
         let roles: Vec<&Value> = cluster_roles?.iter().chain(roles?).collect();
         let bindings: Vec<&Value> = cluster_bindings?.iter().chain(bindings?).collect();
-        let grants: BTreeMap<(&str, &str), Grant> = roles
-            .iter()
+        let resource = kind.resource();
+        let grants: BTreeMap<(&str, &str), Grant> = facts
+            .filter_once(format!("roles for {resource}"), &roles, |role| grant(role, kind).is_some())
+            .into_iter()
             .filter_map(|role| Some(((role.namespace(), role.name()), grant(role, kind)?)))
             .collect();
-        let granting = bindings.iter().filter_map(|it| Some((*it, *grants.get(&role_of(it))?))).collect();
+        let granting = facts
+            .filter_once(format!("bindings for {resource}"), &bindings, |it| {
+                grants.contains_key(&role_of(it))
+            })
+            .into_iter()
+            .filter_map(|it| Some((it, *grants.get(&role_of(it))?)))
+            .collect();
         (!roles.is_empty()).then_some(Permissions {
             group: kind.group.clone(),
             granting,

@@ -9,7 +9,7 @@ use super::identify::{Examiner, Proven, Testimony, affinity, is_titled};
 use super::judge::Judge;
 use super::permissions::Permissions;
 use super::pods::{self, Hints};
-use super::workloads::{self, service_account};
+use super::workloads::{self, Workloads, service_account};
 use super::{absent, built_in, hosted, lease};
 use crate::facts::Facts;
 use crate::finding::{Candidate, Identity, Proof, Resemblance, Standing, State};
@@ -171,9 +171,10 @@ fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut C
     controller.written_s = clues.manager.as_ref().and_then(|it| writers::last_write_s(object, it));
     let writing_s = controller.written_s.map(|it| facts.since(it)).filter(|it| *it < LASTING_S);
     let examiner = Examiner { clues: &clues, leases: &leases.all, permissions: permissions.as_ref() };
+    let shortlist = shortlist(facts, finalizer, &examiner, &workloads);
     let mut serving = Vec::new();
     let mut other_copy = None;
-    for proven in prove(&judge, &examiner, object, &workloads.all) {
+    for proven in prove(&judge, &examiner, object, &shortlist) {
         match judge.serves_only_others(proven, object) {
             Some(proof) => other_copy = other_copy.or(Some(proof)),
             None => serving.push(proven),
@@ -191,7 +192,7 @@ fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut C
     let found = closest(&judge, object, &serving);
     let Some((standing, proven)) = found.first().cloned() else {
         let mut suspects: Vec<(Candidate, &Value)> =
-            workloads.all.iter().filter_map(|it| Some((examiner.suspect(it)?, *it))).collect();
+            shortlist.iter().filter_map(|it| Some((examiner.suspect(it)?, *it))).collect();
         let best = suspects.iter().map(|it| it.0.resemblance).max();
         suspects.retain(|it| Some(it.0.resemblance) == best);
         let likeness = |it: &Value| (clues.shared_words(it), is_titled(it.name()), affinity(object, it));
@@ -232,6 +233,22 @@ fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut C
     if !controller.state().is_down() && !is_writing {
         controller.broken_copy = find_broken_copy(found);
     }
+}
+
+/// The workloads that can be proven or suspected. Objects with the same clues share the search through all workloads.
+fn shortlist<'w>(
+    facts: &Facts,
+    finalizer: &str,
+    examiner: &Examiner<'_>,
+    workloads: &Workloads<'w>,
+) -> Vec<&'w Value> {
+    // Who may not list all workloads gets those of the object's namespace.
+    let scope = if workloads.missing.is_some() { examiner.clues.id.namespace.as_str() } else { "" };
+    let clues = examiner.clues.anonymous();
+    let key = format!("workloads in {scope:?} for {}", clues.fingerprint(finalizer));
+    let examiner = Examiner { clues: &clues, leases: examiner.leases, permissions: examiner.permissions };
+    facts
+        .filter_once(key, &workloads.all, |it| examiner.prove(it).is_some() || examiner.suspect(it).is_some())
 }
 
 fn find_broken_copy(found: Vec<(Standing, Proven<'_>)>) -> Option<(State, Proof)> {

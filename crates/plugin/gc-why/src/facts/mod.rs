@@ -63,6 +63,9 @@ pub struct Facts {
     answers: BTreeMap<Question, Answer>,
     #[serde(skip)]
     open: RefCell<BTreeSet<Question>>,
+    /// The results of [`Facts::filter_once`] since the last answer was recorded.
+    #[serde(skip)]
+    filtered: RefCell<BTreeMap<String, Vec<usize>>>,
 }
 
 /// Why a fact is not known. Only `Absent` says something about the cluster.
@@ -120,6 +123,22 @@ impl Facts {
     pub fn record(&mut self, question: Question, mut answer: Answer) {
         redact::redact(&question, &mut answer, &self.kinds);
         self.answers.insert(question, answer);
+        self.filtered.get_mut().clear();
+    }
+
+    /// Filters a long list of facts, which many objects would otherwise each do again. `key` must determine both `list`
+    /// and `is_wanted`. The latter must ask no question, because it does not always run.
+    pub(crate) fn filter_once<'a>(
+        &self,
+        key: String,
+        list: &[&'a Value],
+        is_wanted: impl Fn(&'a Value) -> bool,
+    ) -> Vec<&'a Value> {
+        let known = self.filtered.borrow().get(&key).cloned();
+        let positions = known.unwrap_or_else(|| (0..list.len()).filter(|at| is_wanted(list[*at])).collect());
+        let wanted = positions.iter().filter_map(|at| list.get(*at).copied()).collect();
+        self.filtered.borrow_mut().insert(key, positions);
+        wanted
     }
 
     /// Stores the patterns of gc-daemon's `--namespaces`.
