@@ -26,6 +26,33 @@ pub fn first_version<E>(
     Ok(high)
 }
 
+/// Like [`first_version`], in fewer round trips. `count_holding` gets up to `width` versions, the newest first, and
+/// returns for how many of them, from the first on, the condition is true.
+///
+/// # Errors
+///
+/// The first error of `count_holding`.
+pub fn first_version_in_rounds<E>(
+    mut low: u64,
+    mut high: u64,
+    width: u64,
+    mut count_holding: impl FnMut(&[u64]) -> Result<usize, E>,
+) -> Result<u64, E> {
+    // The answer is usually near `high`, so the first round only looks for the magnitude of the distance.
+    let magnitudes = std::iter::successors(Some(64_u64), |distance| distance.checked_mul(16));
+    let mut distances = Vec::from_iter((0..width).zip(magnitudes).map(|(_, distance)| distance));
+    while low < high {
+        let mut versions = Vec::from_iter(distances.iter().map(|it| high.saturating_sub(*it).max(low)));
+        versions.dedup();
+        let (holding, failing) = versions.split_at(count_holding(&versions)?.min(versions.len()));
+        high = holding.last().copied().unwrap_or(high);
+        low = failing.first().map_or(low, |version| version + 1);
+        let step = (high - low).div_ceil(width + 1);
+        distances = (1..=width.max(1)).map(|index| step.saturating_mul(index)).collect();
+    }
+    Ok(high)
+}
+
 /// `low`, and up to twice `count` versions between it and `high`, the newest first. Half of them are evenly spaced, and
 /// the others close in on `high`.
 pub fn samples(low: u64, high: u64, count: u32) -> Vec<u64> {

@@ -6,7 +6,7 @@ mod disks;
 mod steps;
 
 use gc_deployers::Deployer;
-use gc_undo::search::{first_version, samples};
+use gc_undo::search::{first_version, first_version_in_rounds, samples};
 use gc_undo::{Clock, Intent, Links, Records, Replay, deletions};
 use serde_json::{Value, json};
 
@@ -74,6 +74,12 @@ fn search_finds_every_boundary() {
     for high in [1, 2, 3, 40, 700] {
         for first in 1..=high {
             assert_eq!(first_version(1, high, |version| Ok::<_, ()>(first <= version)), Ok(first));
+            let mut rounds = 0;
+            let found = first_version_in_rounds(1, high, 4, |versions| {
+                rounds += 1;
+                Ok::<_, ()>(versions.iter().take_while(|version| first <= **version).count())
+            });
+            assert!(found == Ok(first) && rounds <= 6, "{found:?} for {first} after {rounds} rounds");
         }
     }
     assert_eq!(samples(100, 220, 2), [210, 200, 180, 140, 100]);

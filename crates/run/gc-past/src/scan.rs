@@ -12,7 +12,7 @@ use gc_undo::{Findings, Gap, Record, Records, Replay, is_being_deleted};
 use serde_json::Value;
 
 use crate::census::{Census, Named};
-use crate::server::{Past, Place, WATCHES_MAX};
+use crate::server::{LISTS_MAX, Past, Place, WATCHES_MAX, map_in_parallel};
 use crate::watch::{Replayed, Span};
 
 /// How densely the past is listed if no watch covers it, for one name and for a whole resource. Only an object that was
@@ -55,8 +55,9 @@ impl Past {
     /// Like [`Past::scan`], but also says where the result rests on samples.
     pub fn search(&self, places: Vec<Place<'_>>) -> Scan {
         let sampled = Mutex::new(BTreeSet::new());
+        let lists_max = (LISTS_MAX / places.len().max(1)).max(1);
         let found = self.read_each(places, WATCHES_MAX, |place, found| {
-            let watched = self.read_history(place, found)?;
+            let watched = self.read_history(Place { lists_max, ..place }, found)?;
             if 0 < self.unwatched_share(watched, SAMPLES_OF_RESOURCE) {
                 lock(&sampled).insert(place.resource.to_string());
             }
@@ -199,29 +200,37 @@ impl Past {
     ) -> Result<Option<u64>, Gap> {
         let mut latest_find = None;
         let mut later = now;
-        for version in versions.into_iter().rev() {
-            let mut gone = Vec::new();
-            let listed = self.list_metadata(place, Some(version), &mut |meta: MetaRef<'_>| {
-                if census.has_uid(meta.namespace, meta.name, meta.uid) != Some(true)
-                    && !records.contains_key(meta.uid)
-                {
-                    gone.push(Named::of(&meta));
-                }
-            });
-            // The server was compacted meanwhile, so the earlier versions are gone too.
-            if listed == Err(Gap::Expired) {
-                break;
+        let versions = Vec::from_iter(versions.into_iter().rev());
+        for batch in versions.chunks(place.lists_max) {
+            let lists = map_in_parallel(batch, |version| self.list_gone(place, version, census));
+            for (&version, listed) in batch.iter().zip(lists) {
+                let mut gone = match listed {
+                    // The server was compacted meanwhile, so the earlier versions are gone too.
+                    Err(Gap::Expired) => return Ok(latest_find),
+                    listed => listed?,
+                };
+                gone.retain(|named| !records.contains_key(&named.uid));
+                self.read_whole(place, Some(version), &gone, &mut |object| {
+                    let mut record = whole_record(object, version);
+                    record.observe_absence(later);
+                    records.insert(record.uid.clone(), record);
+                    latest_find.get_or_insert(version);
+                })?;
+                later = version;
             }
-            listed?;
-            self.read_whole(place, Some(version), &gone, &mut |object| {
-                let mut record = whole_record(object, version);
-                record.observe_absence(later);
-                records.insert(record.uid.clone(), record);
-                latest_find.get_or_insert(version);
-            })?;
-            later = version;
         }
         Ok(latest_find)
+    }
+
+    /// The objects that exist at `version`, and are not in the census.
+    fn list_gone(&self, place: Place<'_>, version: u64, census: &Census) -> Result<Vec<Named>, Gap> {
+        let mut gone = Vec::new();
+        self.list_metadata(place, Some(version), &mut |meta: MetaRef<'_>| {
+            if census.has_uid(meta.namespace, meta.name, meta.uid) != Some(true) {
+                gone.push(Named::of(&meta));
+            }
+        })?;
+        Ok(gone)
     }
 }
 

@@ -1,13 +1,13 @@
 //! Measures which versions the server still has, and lists objects at them.
 
-use std::collections::BTreeSet;
-use std::sync::atomic::AtomicBool;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use gc_api::{Derived, ObjectExt, is_built_in};
 use gc_client::{ApiResource, Client, Error, ListQuery, MetaRef};
 use gc_threads::{for_each_in_parallel, lock};
-use gc_undo::search::{first_version, samples};
+use gc_undo::search::{first_version_in_rounds, samples};
 use gc_undo::{Clock, Findings, Gap, Record};
 use serde_json::Value;
 
@@ -23,6 +23,8 @@ const STACK_BYTES: usize = 2 << 20;
 const LEASE_SAMPLES: u32 = 60;
 /// With two API servers, this many connections all reach the same one in less than 1 % of the runs.
 const CONNECTIONS: usize = 8;
+/// This many versions are probed at once in the search for the oldest.
+const PROBES: u64 = 4;
 /// A list of one name is cheap. No object needs to have it.
 const PROBE_NAME: &str = "kubectl-gc-probe";
 
@@ -34,6 +36,8 @@ pub struct Place<'a> {
     pub(crate) name: &'a str,
     /// The last version before its definition was deleted, if that has happened.
     pub(crate) defined_until: Option<u64>,
+    /// How many of its versions may be listed at once.
+    pub(crate) lists_max: usize,
 }
 
 impl<'a> Place<'a> {
@@ -44,6 +48,7 @@ impl<'a> Place<'a> {
             namespace: if resource.namespaced { namespace } else { "" },
             name: "",
             defined_until: None,
+            lists_max: 1,
         }
     }
 
@@ -84,7 +89,7 @@ pub struct Past {
     pub(crate) unused: Mutex<BTreeSet<String>>,
     pub(crate) replayed_definitions: Mutex<Option<Replayed>>,
     home: String,
-    progress: Box<dyn Fn(usize, usize) + Sync>,
+    progress: Box<dyn Fn(usize, usize) + Send + Sync>,
 }
 
 /// The server's present version, and the first of `resources` that the user may list in the namespace `home`.
@@ -132,15 +137,18 @@ impl Past {
         client: &Client,
         resources: Vec<ApiResource>,
         home: &str,
-        progress: impl Fn(usize, usize) + Sync + 'static,
+        progress: impl Fn(usize, usize) + Send + Sync + 'static,
     ) -> Result<Past, Error> {
         let (newest, probe) = current_version(client, &resources, home)?;
-        let oldest = first_version(1, newest, |version| {
-            match client.list_selected(probe.resource, probe.query(Some(version), true), &mut drop) {
-                Ok(_) => Ok(true),
+        let oldest = first_version_in_rounds(1, newest, PROBES, |versions| {
+            let replies = map_in_parallel(versions, |version| {
+                client.list_selected(probe.resource, probe.query(Some(version), true), &mut drop)
+            });
+            let listed = replies.iter().take_while(|reply| reply.is_ok()).count();
+            match replies.into_iter().nth(listed) {
                 // The watch cache may still work if a server refuses old versions in its own way.
-                Err(Error::Status(_) | Error::Decode { .. }) => Ok(false),
-                Err(error) => Err(error),
+                None | Some(Ok(_) | Err(Error::Status(_) | Error::Decode { .. })) => Ok(listed),
+                Some(Err(error)) => Err(error),
             }
         })?;
         Ok(Past {
@@ -156,6 +164,11 @@ impl Past {
             home: home.into(),
             progress: Box::new(progress),
         })
+    }
+
+    /// Saves the requests that find out at which times objects were deleted.
+    pub fn skip_clock(&self) {
+        self.has_read_clock.store(true, Ordering::Relaxed);
     }
 
     /// Every resource in a namespace, or in the whole cluster if that is empty.
@@ -296,6 +309,16 @@ impl Past {
         });
         all.into_inner().unwrap_or_else(PoisonError::into_inner).1
     }
+}
+
+/// Calls `read` for all `versions` at once, and returns the results in their order.
+pub(crate) fn map_in_parallel<T: Send>(versions: &[u64], read: impl Fn(u64) -> T + Sync) -> Vec<T> {
+    let results = Mutex::new(BTreeMap::new());
+    in_parallel(versions.iter().enumerate().collect(), versions.len(), |(index, version)| {
+        let result = read(*version);
+        lock(&results).insert(index, result);
+    });
+    std::mem::take(&mut *lock(&results)).into_values().collect()
 }
 
 pub(crate) fn in_parallel<T: Send>(items: Vec<T>, threads: usize, handle: impl Fn(T) + Sync) {
