@@ -17,7 +17,7 @@ use crate::commands::{
 };
 use crate::driver::Driver;
 use crate::output::failure::Failure;
-use crate::output::progress::Progress;
+use crate::output::progress::{Indicator, Progress};
 use crate::output::report;
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -28,7 +28,7 @@ use crate::select::selector;
 pub struct Terminal<'a> {
     /// The input for confirmation prompts. If it is `None`, changes need `--yes`.
     pub input: Option<&'a mut dyn BufRead>,
-    /// The progress indicator for long scans.
+    /// The line that shows the progress of a slow command.
     pub progress: Option<Progress>,
     /// Whether the output may have colors.
     pub has_color: bool,
@@ -68,7 +68,18 @@ pub fn run(
         layout: Layout { columns: terminal.columns.filter(|_| wraps) },
         renderer: args.connection.select_cluster(Renderer::new(&program)),
     };
-    execute(&args, &style, terminal, out, err)
+    let indicator = Indicator::new(terminal.progress);
+    indicator
+        .during(|| {
+            execute(
+                &args,
+                &style,
+                terminal,
+                &indicator,
+                &mut indicator.around(out),
+                &mut indicator.around(err),
+            )
+        })
         .unwrap_or_else(|failure| report::print_failure(&failure, &style, err))
 }
 
@@ -84,6 +95,7 @@ fn execute(
     args: &Args,
     style: &Style,
     terminal: Terminal<'_>,
+    indicator: &Indicator,
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Failure> {
@@ -100,7 +112,7 @@ fn execute(
     if let Command::Why(why::Flags { from: Some(path), .. }) = command {
         return why::snapshot::replay(path, Report::new(format, style, out, err));
     }
-    let mut cluster = ClusterView::new(Cluster::connect(&args.connection, terminal.progress)?);
+    let mut cluster = ClusterView::new(Cluster::connect(&args.connection, indicator.clone())?);
 
     let mut report = Report::new(format, style, out, err);
     let driver = Driver {

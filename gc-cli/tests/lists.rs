@@ -273,7 +273,7 @@ fn x3_long_scans_show_their_progress() {
         std::mem::take(&mut *SHOWN.lock().unwrap())
     };
     let shown = run(Duration::ZERO);
-    assert!(shown.starts_with("\rListed 0 of ") || shown.starts_with("\rListed 1 of "), "{shown:?}");
+    assert!(shown.starts_with("\rListed ") || shown.starts_with("\rWorking for "), "{shown:?}");
     // The last write clears the line.
     assert!(shown.ends_with(" \r"), "{shown:?}");
     assert_eq!(run(Duration::from_secs(3_600)), "");

@@ -245,9 +245,13 @@ fn check_changes(script: &Expect) {
         let output = run_with(front, args, Some(&mut &b"y\n"[..])).0;
         let patches = |server: &mut gc_tests::sim::ApiServer| {
             let patches = server.requests().filter(|it| it.method == Method::Patch);
-            patches
-                .map(|it| format!("PATCH {}\n", it.target.replace("fieldManager=kubectl-gc", "")))
-                .collect::<String>()
+            let mut targets =
+                Vec::from_iter(patches.map(|it| it.target.replace("fieldManager=kubectl-gc", "")));
+            // The dry runs are sent in parallel, and so are the patches.
+            for batch in targets.chunk_by_mut(|a, b| a.contains("dryRun") == b.contains("dryRun")) {
+                batch.sort_unstable();
+            }
+            targets.iter().map(|target| format!("PATCH {target}\n")).collect::<String>()
         };
         output + &front.with(patches)
     });

@@ -1,8 +1,12 @@
-//! Checks how many requests `kubectl gc why` sends.
+//! Checks how many requests the commands send. `cargo xtask bench-delete --commands` measures their time.
 
 use std::collections::BTreeMap;
+use std::io::{self, Write};
 
-use crate::world::{run, start};
+use gc_tests::http::Front;
+use gc_tests::sim::{Method, Request, Timestamp};
+
+use crate::world::{kubeconfig, run, start};
 
 const OBJECTS_PER_KIND: u32 = 500;
 
@@ -27,4 +31,125 @@ fn x1_why_lists_each_kind_once() {
         }
     });
     assert!(kinds as usize <= lists.len() && lists.values().all(|count| *count == 1), "{lists:?}");
+}
+
+/// Starts a cluster with `count` objects. `{}` in `line` stands for their number.
+fn start_many(first: &str, count: usize, line: &str) -> Front {
+    let lines = Vec::from_iter((0..count).map(|number| line.replace("{}", &number.to_string())));
+    let (front, _) = start(&format!("{first}\n{}", lines.join("\n")));
+    front.with(|server| server.forget_requests());
+    front
+}
+
+/// The number of GET requests with `part` in their path or query.
+fn reads(front: &Front, part: &str) -> usize {
+    front.with(|server| {
+        server.requests().filter(|it| it.method == Method::Get && it.target.contains(part)).count()
+    })
+}
+
+#[test]
+fn x1_why_reads_a_shared_owner_once() {
+    let front = start_many("", 40, "pod/p{} @shop owners=[rs/gone]");
+    let output = run(&front, "why pods --all").0;
+    assert!(output.contains("The same holds for 39 more"), "{output}");
+    assert_eq!(
+        [reads(&front, "/pods/p"), reads(&front, "/replicasets"), reads(&front, "/events")],
+        [0, 2, 1]
+    );
+}
+
+#[test]
+fn x1_shared_list_of_events_keeps_objects_apart() {
+    let front = start_many("cm/odd @shop\nwarning cm/odd @shop Broken it is broken", 30, "cm/c{} @shop");
+    let output = run(&front, "why cm --all").0;
+    assert!(output.matches("it is broken").count() == 1 && output.contains("for 29 more"), "{output}");
+}
+
+#[test]
+fn x6_release_reads_the_owner_for_each_batch() {
+    let front = start_many("cm/owner @shop", 50, "secret/s{} @shop owners=[cm/owner]");
+    let output = run(&front, "release secrets --all --owner cm/owner --yes").0;
+    assert_eq!(output.matches("was changed").count(), 50, "{output}");
+    // The plan needs a list and one read of the owner. Each object is read again before its patch.
+    assert_eq!([reads(&front, "/configmaps/owner"), reads(&front, "/secrets/s")], [3, 50]);
+}
+
+/// Calls a function whenever a command prints.
+struct Observer<F>(F);
+
+impl<F: FnMut()> Write for Observer<F> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        (self.0)();
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn run_observed(front: &Front, args: &str, on_output: impl FnMut()) -> u8 {
+    let file = kubeconfig(front);
+    let args = format!("kubectl-gc --kubeconfig {} {args}", file.display());
+    gc_cli::run(
+        args.split(' ').map(Into::into),
+        Default::default(),
+        &mut Observer(on_output),
+        &mut io::sink(),
+    )
+}
+
+#[test]
+fn x6_owner_deleted_between_batches_gets_no_more() {
+    let front = start_many("cm/owner @shop finalizers=[x.io/y]", 50, "secret/s{} @shop");
+    let patches = || {
+        front.with(|server| {
+            server.requests().filter(|it| it.method == Method::Patch && !it.target.contains("dryRun")).count()
+        })
+    };
+    let status = run_observed(&front, "adopt secrets --all --owner cm/owner --yes", || {
+        if 0 < patches() {
+            let request = Request::new(Method::Delete, "/api/v1/namespaces/shop/configmaps/owner");
+            front.with(|server| server.handle(Timestamp::now(), &request));
+        }
+    });
+    assert_eq!((status, patches()), (3, 32));
+}
+
+#[test]
+fn x1_why_prints_before_it_searches_the_past() {
+    let front = start_many("", 0, "");
+    front.with(|server| server.load(Timestamp::now(), "cm/new @shop").unwrap());
+    let mut probes_at_first_output = None;
+    run_observed(&front, "why cm/new", || _ = probes_at_first_output.get_or_insert(reads(&front, "-probe")));
+    assert!(probes_at_first_output == Some(0) && 0 < reads(&front, "-probe"), "{probes_at_first_output:?}");
+}
+
+#[test]
+fn wait_lists_many_objects() {
+    let front = start_many("", 40, "cm/c{} @shop finalizers=[x.io/y] deleting");
+    let output = run(&front, "wait cm --all --timeout=1ms").0;
+    assert!(output.contains("and 39 more still exist"), "{output}");
+    assert_eq!(reads(&front, "/configmaps/c"), 0);
+}
+
+#[test]
+fn wait_reads_what_it_may_not_list() {
+    let front = start_many("forbidden configmaps", 20, "cm/c{} @shop finalizers=[x.io/y] deleting");
+    let names = Vec::from_iter((0..20).map(|number| format!("c{number}"))).join(" ");
+    let output = run(&front, &format!("wait cm {names} --timeout=1ms")).0;
+    assert!(output.contains("and 19 more still exist"), "{output}");
+}
+
+#[test]
+fn delete_saves_few_objects_without_a_list() {
+    let front =
+        start_many("", 20, "secret/small{} @shop\nlabel secret/small{} @shop app=web\nsecret/large{} @shop");
+    let directory = tempfile::tempdir().unwrap();
+    let output =
+        run(&front, &format!("delete secrets -l app=web --yes --save={}", directory.path().display())).0;
+    assert!(output.ends_with("exit status 0\n"), "{output}");
+    // A list of whole objects would bring the content of the others too.
+    assert_eq!([reads(&front, "/secrets/small"), reads(&front, "/secrets/large")], [20, 0]);
 }

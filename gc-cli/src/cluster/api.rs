@@ -14,7 +14,7 @@ use super::connection::Connection;
 use super::gaps::{Fault, Gap, Gaps};
 use super::types::Types;
 use crate::output::failure::Failure;
-use crate::output::progress::Progress;
+use crate::output::progress::Indicator;
 
 /// The result of reading one object. A failed request does not show that the object is absent.
 pub(crate) enum Lookup {
@@ -48,7 +48,7 @@ pub(crate) struct Cluster {
     pub(crate) is_namespace_given: bool,
     /// Whether `--all-namespaces` was given.
     pub(crate) is_all_namespaces: bool,
-    pub(crate) progress: Option<Progress>,
+    pub(crate) progress: Indicator,
     /// What could not be read. Each read adds to it, so that no caller can forget a failure.
     pub(crate) gaps: Gaps,
     /// The answers of [`Cluster::served_by`], by the name of the APIService.
@@ -58,11 +58,12 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    pub(crate) fn connect(connection: &Connection, progress: Option<Progress>) -> Result<Cluster, Failure> {
+    pub(crate) fn connect(connection: &Connection, progress: Indicator) -> Result<Cluster, Failure> {
         let config = connection.config()?;
         let user_agent = concat!("kubectl-gc/", env!("CARGO_PKG_VERSION")).into();
         let client =
             Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(Failure::of)?;
+        progress.count(client.request_counts());
         let of_context = if config.namespace().is_empty() { "default" } else { config.namespace() };
         let (discovery, types) = Types::discover(&client)?;
         // Measure the clock skew with the `Date` header of a cheap request.
@@ -199,14 +200,6 @@ impl Cluster {
     /// The API server's time in seconds since the Unix epoch.
     pub(crate) fn now_s(&self) -> i64 {
         local_time_s() + self.clock_skew_s
-    }
-
-    /// Returns `namespace/NAME` if the namespace is terminating, and `None` if it is not or cannot be read.
-    pub(crate) fn terminating_namespace(&self, namespace: &str) -> Option<String> {
-        let namespaces = self.built_in("", "namespaces").filter(|_| !namespace.is_empty())?.clone();
-        let read = self.client.read(&namespaces, "", namespace);
-        let read = read.map_err(|error| self.gaps.add_unlisted(namespaces.to_string(), &error)).ok()?;
-        read.being_deleted.then(|| format!("namespace/{namespace}"))
     }
 
     /// Calls [`Gaps::add_unread`], and returns the cause as a clause for the user.

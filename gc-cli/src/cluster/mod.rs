@@ -7,7 +7,9 @@ pub(crate) mod daemon;
 mod gaps;
 pub(crate) mod holds;
 pub(crate) mod leases;
+pub(crate) mod objects;
 pub(crate) mod owners;
+mod parallel;
 pub(crate) mod port_forward;
 mod reach;
 mod reader;
@@ -20,4 +22,5 @@ pub(crate) mod users;
 
 pub(crate) use self::api::{Cluster, Lookup};
 pub(crate) use self::gaps::{Fault, Gap};
-pub(crate) use self::reader::{ClusterView, Outline, send_in_parallel, send_urgently};
+pub(crate) use self::parallel::{SMALL_REQUESTS_MAX, map_in_parallel, send_in_parallel, send_urgently};
+pub(crate) use self::reader::{ClusterView, Outline, WholeRead};

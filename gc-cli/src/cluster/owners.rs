@@ -1,64 +1,185 @@
-//! Reads the owners of an object, and classifies them as the garbage collector does.
+//! Reads the owners of objects, each once and all in parallel, and classifies them as the garbage collector does.
 
-use gc_api::policy_of_finalizers;
-use gc_client::{ApiResource, ObjectMeta, OwnerReference};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use gc_api::{Target, policy_of_finalizers};
+use gc_client::{ApiResource, Error, ListQuery, ObjectMeta, OwnerReference};
 use gc_core::{Class, Facts, Verdict, verdict};
-use gc_why_client::{OwnerState, read_owner};
+use gc_why_client::{OwnerState, classify_owner};
 
-use crate::cluster::Cluster;
+use super::objects::LIST_FROM;
+use super::{Cluster, map_in_parallel};
 
 /// An owner reference, the garbage collector's classification of the owner, and a description of the owner's state.
 pub(crate) type Owner<'a> = (&'a OwnerReference, (Option<Class>, String));
 
-/// Reads the owners of an object. Returns the state of each owner, and the verdict that the garbage collector would
-/// reach for the object. The verdict is `None` if any owner cannot be looked up.
-pub(crate) fn judge<'a>(cluster: &Cluster, meta: &'a ObjectMeta) -> (Vec<Owner<'a>>, Option<Verdict>) {
-    let owners = meta.owner_references.iter().map(|it| (it, state_of(cluster, it, meta)));
-    let owners: Vec<Owner<'a>> = owners.collect();
-    let classes: Option<Vec<Class>> = owners.iter().map(|(_, (class, _))| *class).collect();
-    let verdict = classes.map(|classes| {
-        verdict(&Facts {
-            classes: &classes,
-            has_dependents: false,
-            has_dependent_in_foreground_deletion: false,
-            finalizer_policy: policy_of_finalizers(|finalizer| meta.has_finalizer(finalizer)),
+/// The namespace of each object of a resource, by its UID.
+type Homes = BTreeMap<String, String>;
+
+/// The owners and namespaces of some objects at one moment. A decision about a write needs a new one.
+pub(crate) struct Relatives {
+    /// The results by the path of the object.
+    reads: BTreeMap<String, Result<ObjectMeta, Error>>,
+    /// What other namespaces have under the names of missing owners, by the path of the resource.
+    elsewhere: BTreeMap<String, Vec<Result<Homes, Error>>>,
+}
+
+/// Where the owners of an object are, as far as they can be looked up.
+pub(crate) fn owners_of(cluster: &Cluster, dependent: &ObjectMeta) -> impl Iterator<Item = Target> {
+    dependent.owner_references.iter().filter_map(|reference| {
+        let resource = Arc::clone(cluster.kinds.resolve(&reference.api_version, &reference.kind)?);
+        let namespace = if resource.namespaced { dependent.namespace.clone() } else { String::new() };
+        let is_in_scope = !resource.namespaced || !namespace.is_empty();
+        is_in_scope.then(|| Target { resource, namespace, name: reference.name.clone() })
+    })
+}
+
+/// Where the Namespace of this name is. `None` for the empty name.
+pub(crate) fn namespace_target(cluster: &Cluster, name: &str) -> Option<Target> {
+    let resource = cluster.built_in("", "namespaces").filter(|_| !name.is_empty())?;
+    Some(Target { resource: Arc::new(resource.clone()), namespace: String::new(), name: name.into() })
+}
+
+impl Relatives {
+    /// Each object gets a request of its own, because only that proves to the garbage collector that an owner is absent.
+    pub(crate) fn read(cluster: &Cluster, targets: impl IntoIterator<Item = Target>) -> Relatives {
+        let targets = targets.into_iter().map(|it| (it.resource.path(&it.namespace, &it.name), it));
+        let distinct = BTreeMap::from_iter(targets);
+        let reads = map_in_parallel(distinct.values().collect(), |Target { resource, namespace, name }| {
+            cluster.client.read(resource, namespace, name)
+        });
+        let missing = distinct.values().zip(&reads).filter(|(Target { resource, name, .. }, read)| {
+            resource.namespaced && matches!(read, Err(Error::Status(it)) if it.proves_absent(resource, name))
+        });
+        let elsewhere = search_elsewhere(cluster, missing.map(|(target, _)| target));
+        Relatives { reads: distinct.into_keys().zip(reads).collect(), elsewhere }
+    }
+
+    /// The metadata of an object. It is read now if it was not among the targets.
+    pub(crate) fn get(
+        &self,
+        cluster: &Cluster,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+    ) -> Result<ObjectMeta, Error> {
+        let known = self.reads.get(&resource.path(namespace, name)).cloned();
+        known.unwrap_or_else(|| cluster.client.read(resource, namespace, name))
+    }
+
+    /// False if the namespace cannot be read, which is recorded in `cluster`.
+    pub(crate) fn is_namespace_terminating(&self, cluster: &Cluster, namespace: &str) -> bool {
+        let Some(Target { resource, .. }) = namespace_target(cluster, namespace) else { return false };
+        let read = self.get(cluster, &resource, "", namespace);
+        let read = read.map_err(|error| cluster.gaps.add_unlisted(resource.to_string(), &error));
+        read.is_ok_and(|meta| meta.being_deleted)
+    }
+
+    /// What a reference of an object in `namespace` leads to.
+    pub(crate) fn state<'c>(
+        &self,
+        cluster: &'c Cluster,
+        reference: &OwnerReference,
+        namespace: &str,
+    ) -> OwnerState<'c> {
+        classify_owner(&cluster.kinds, reference, namespace, |resource, namespace| {
+            self.get(cluster, resource, namespace, &reference.name)
         })
-    });
-    (owners, verdict)
+    }
+
+    /// Returns the state of each owner, and the verdict that the garbage collector would reach for the object. The
+    /// verdict is `None` if any owner cannot be looked up.
+    pub(crate) fn judge<'a>(
+        &self,
+        cluster: &Cluster,
+        meta: &'a ObjectMeta,
+    ) -> (Vec<Owner<'a>>, Option<Verdict>) {
+        let owners = meta.owner_references.iter().map(|it| (it, self.describe(cluster, it, meta)));
+        let owners: Vec<Owner<'a>> = owners.collect();
+        let classes: Option<Vec<Class>> = owners.iter().map(|(_, (class, _))| *class).collect();
+        let verdict = classes.map(|classes| {
+            verdict(&Facts {
+                classes: &classes,
+                has_dependents: false,
+                has_dependent_in_foreground_deletion: false,
+                finalizer_policy: policy_of_finalizers(|finalizer| meta.has_finalizer(finalizer)),
+            })
+        });
+        (owners, verdict)
+    }
+
+    /// Returns the class of an owner and a description of its state. The class is `None` if the owner cannot be looked up.
+    fn describe(
+        &self,
+        cluster: &Cluster,
+        reference: &OwnerReference,
+        dependent: &ObjectMeta,
+    ) -> (Option<Class>, String) {
+        let state = self.state(cluster, reference, &dependent.namespace);
+        let words = match &state {
+            OwnerState::NotServed if cluster.note_unavailable(|version| version == reference.api_version) => {
+                "unknown: its API is not available".into()
+            }
+            OwnerState::Absent(resource) => self.describe_missing(cluster, resource, reference),
+            OwnerState::Unreadable(resource, error) => {
+                cluster.gaps.add_unread(resource, error);
+                state.to_string()
+            }
+            _ => state.to_string(),
+        };
+        (state.class(), words)
+    }
+
+    /// Describes an owner that a GET did not find. The owner is either gone or in another namespace. The garbage
+    /// collector treats both cases as a deleted owner, so it is reported as gone if the list has failed.
+    fn describe_missing(
+        &self,
+        cluster: &Cluster,
+        resource: &ApiResource,
+        reference: &OwnerReference,
+    ) -> String {
+        for list in self.elsewhere.get(&resource.path("", "")).into_iter().flatten() {
+            match list.as_ref().map(|homes| homes.get(&reference.uid)) {
+                Ok(Some(namespace)) => return format!("invalid: it is in the namespace {namespace}"),
+                Ok(None) => {}
+                Err(error) => cluster.gaps.add_unread(resource, error),
+            }
+        }
+        "gone".into()
+    }
 }
 
-/// Reads an owner, and returns its class and a description of its state. The class is `None` if the owner cannot be
-/// looked up.
-fn state_of(
+/// Lists the objects with the names of the `missing` owners in all namespaces.
+fn search_elsewhere<'t>(
     cluster: &Cluster,
-    reference: &OwnerReference,
-    dependent: &ObjectMeta,
-) -> (Option<Class>, String) {
-    let state = read_owner(&cluster.client, &cluster.kinds, reference, &dependent.namespace);
-    let words = match &state {
-        OwnerState::NotServed if cluster.note_unavailable(|version| version == reference.api_version) => {
-            "unknown: its API is not available".into()
+    missing: impl Iterator<Item = &'t Target>,
+) -> BTreeMap<String, Vec<Result<Homes, Error>>> {
+    let mut by_resource: BTreeMap<String, (&ApiResource, BTreeSet<&str>)> = BTreeMap::new();
+    for Target { resource, name, .. } in missing {
+        by_resource.entry(resource.path("", "")).or_insert((resource, BTreeSet::new())).1.insert(name);
+    }
+    let mut lists = Vec::new();
+    for (resource, names) in by_resource.values() {
+        if names.len() < LIST_FROM {
+            lists.extend(names.iter().map(|name| (*resource, *name, names)));
+        } else {
+            lists.push((*resource, "", names));
         }
-        OwnerState::Absent(resource) => describe_missing_owner(cluster, resource, reference),
-        OwnerState::Unreadable(resource, error) => {
-            cluster.gaps.add_unread(resource, error);
-            state.to_string()
-        }
-        _ => state.to_string(),
-    };
-    (state.class(), words)
-}
-
-/// Describes an owner that a GET did not find. The owner is either gone or in another namespace. The garbage collector
-/// treats both cases as a deleted owner.
-fn describe_missing_owner(cluster: &Cluster, resource: &ApiResource, reference: &OwnerReference) -> String {
-    let mut state = "gone".to_owned();
-    // If the list fails or is forbidden, the owner is reported as gone, which is how the garbage collector treats it.
-    let listed = cluster.client.list(resource, "", &mut |owner| {
-        if owner.uid == reference.uid {
-            state = format!("invalid: it is in the namespace {}", owner.namespace);
-        }
+    }
+    let results = map_in_parallel(lists, |(resource, name, names)| {
+        let mut homes = Homes::new();
+        let query = ListQuery { name, ..ListQuery::default() };
+        let listed = cluster.client.list_metadata(resource, query, &mut |owner| {
+            if names.contains(owner.name) {
+                homes.insert(owner.uid.into(), owner.namespace.into());
+            }
+        });
+        (resource.path("", ""), listed.map(|_| homes))
     });
-    cluster.noting(resource, listed);
-    state
+    let mut elsewhere: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    for (path, result) in results {
+        elsewhere.entry(path).or_default().push(result);
+    }
+    elsewhere
 }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
 
 use gc_api::{Kinds, Target};
 use gc_client::wire::{self, Format};
@@ -17,18 +16,19 @@ use serde_json::Value;
 use super::api::Cluster;
 use super::daemon::Daemon;
 use super::gaps::{Fault, Gap};
+use super::objects::list_objects;
+use super::parallel::{map_in_parallel, send_in_parallel};
 use super::types::Types;
 use crate::output::progress::Scan;
 use crate::output::style::Style;
 use crate::output::text;
 
-/// The maximum number of concurrent requests.
-const THREADS: usize = 8;
-/// The stack size of a thread that sends requests. It is Rust's default, because these threads parse whole objects.
-const STACK_BYTES: usize = 2 << 20;
 /// The maximum number of GET requests per namespace for owners that no list returned. Without a limit, a hostile tenant
 /// could cause any number of requests with made-up owner references.
 const OWNER_READS_MAX: usize = 1_000;
+
+/// The result of reading a whole object.
+pub(crate) type WholeRead = Result<(ObjectMeta, Value), Error>;
 
 /// How much the inventory has of the [outline](gc_uninstall::scope) of the cluster.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,8 +48,6 @@ pub(crate) struct ClusterView {
     pub(crate) daemon: Option<Daemon>,
     /// gc-daemon's report on what blocks the terminating object. `list` skips the resources that the report covers.
     pub(crate) remaining: Remaining,
-    /// When the command started. The progress indicator's delay is measured from this time.
-    started: Instant,
     pub(crate) inventory: Inventory,
     pub(crate) listed: BTreeSet<Scope>,
     pub(crate) outline: Outline,
@@ -70,16 +68,10 @@ impl ClusterView {
             selects_many: false,
             daemon: None,
             remaining: Remaining::default(),
-            started: Instant::now(),
             inventory: Inventory::default(),
             listed: BTreeSet::new(),
             outline: Outline::Unlisted,
         }
-    }
-
-    /// Turns the progress indicator off.
-    pub(crate) fn hide_progress(&mut self) {
-        self.cluster.progress = None;
     }
 
     /// Runs discovery again.
@@ -110,45 +102,38 @@ impl ClusterView {
     }
 
     /// Reads an object and adds it to the inventory.
-    pub(crate) fn read(
-        &mut self,
-        resource: &ApiResource,
-        namespace: &str,
-        name: &str,
-    ) -> Result<(ObjectMeta, Value), Error> {
-        let (meta, object) = self.fetch(resource, namespace, name)?;
+    pub(crate) fn read(&mut self, resource: &ApiResource, namespace: &str, name: &str) -> WholeRead {
+        let object = self.client.read_object(resource, namespace, name)?;
+        let (meta, object) = with_metadata(&resource.path(namespace, name), object)?;
         self.observe(resource, &meta);
         Ok((meta, object))
     }
 
-    /// Reads objects in parallel and adds them to the inventory. The results have the order of `targets`.
-    pub(crate) fn read_each(&mut self, targets: &[Target]) -> Vec<Result<(ObjectMeta, Value), Error>> {
-        let replies = Mutex::new(BTreeMap::new());
-        send_in_parallel(targets.iter().enumerate().collect(), |(index, target)| {
-            let reply = self.fetch(&target.resource, &target.namespace, &target.name);
-            lock(&replies).insert(index, reply);
+    /// Reads objects with few requests, and adds them to the inventory. The results have the order of `targets`.
+    pub(crate) fn read_each(&mut self, targets: &[Target]) -> Vec<WholeRead> {
+        // A missing object gets a request too, because the caller needs the server's error.
+        let listed = list_objects(&self.client, targets, |_, object| Some(object));
+        let found = listed.into_iter().filter_map(|(index, read)| Some((index, read.ok()??)));
+        self.read_unlisted(targets, found.collect())
+    }
+
+    /// Like [`ClusterView::read_each`], with one request for each object, and so in a single round trip.
+    pub(crate) fn read_at_once(&mut self, targets: &[Target]) -> Vec<WholeRead> {
+        self.read_unlisted(targets, BTreeMap::new())
+    }
+
+    fn read_unlisted(&mut self, targets: &[Target], mut listed: BTreeMap<usize, Value>) -> Vec<WholeRead> {
+        let reads = targets.iter().enumerate().map(|(index, target)| (target, listed.remove(&index)));
+        let replies = map_in_parallel(reads.collect(), |(Target { resource, namespace, name }, listed)| {
+            let object = listed.map_or_else(|| self.client.read_object(resource, namespace, name), Ok)?;
+            with_metadata(&resource.path(namespace, name), object)
         });
-        let replies: Vec<_> =
-            replies.into_inner().unwrap_or_else(PoisonError::into_inner).into_values().collect();
         for (target, reply) in targets.iter().zip(&replies) {
             if let Ok((meta, _)) = reply {
                 self.observe(&target.resource, meta);
             }
         }
         replies
-    }
-
-    fn fetch(
-        &self,
-        resource: &ApiResource,
-        namespace: &str,
-        name: &str,
-    ) -> Result<(ObjectMeta, Value), Error> {
-        let object = self.client.read_object(resource, namespace, name)?;
-        let request = format!("GET {}", resource.path(namespace, name));
-        let meta = wire::read_object(Format::Json, object.to_string().as_bytes())
-            .map_err(|error| Error::Decode { request, cause: error.to_string() })?;
-        Ok((meta, object))
     }
 
     /// Lists all objects that can block the target's deletion. A blocker can have blockers of its own that need further
@@ -223,7 +208,7 @@ impl ClusterView {
         }
         let inventory = Mutex::new(&mut self.inventory);
         let failures = Mutex::new(Vec::new());
-        let scan = Scan::new(self.cluster.progress, self.started, lists.len());
+        let scan = Scan::new(&self.cluster.progress, lists.len());
         send_in_parallel(lists, |(resource, namespace)| {
             let Some(source) = lock(&inventory).add_resource(resource) else { return };
             let listed = self.cluster.client.list(resource, namespace, &mut |meta| {
@@ -237,7 +222,6 @@ impl ClusterView {
                 lock(&failures).push((resource.to_string(), error));
             }
         });
-        drop(scan);
         for (resource, error) in failures.into_inner().unwrap_or_else(PoisonError::into_inner) {
             self.gaps.add_unlisted(resource, &error);
         }
@@ -267,12 +251,11 @@ impl ClusterView {
         let is_needed = |(version, _): &&(String, String)| owners.iter().any(|it| it.api_version == *version);
         self.gaps.extend(self.discovery.failed.iter().filter(is_needed).map(unavailable));
         let located = owners.into_iter().filter_map(|owner| Some((self.kinds.resource_at(&owner)?, owner)));
-        let replies = Mutex::new(Vec::new());
-        send_in_parallel(located.collect(), |(resource, owner)| {
+        let replies = map_in_parallel(located.collect(), |(resource, owner)| {
             let reply = self.client.read(resource, &owner.namespace, &owner.name);
-            lock(&replies).push((Arc::clone(resource), owner, reply));
+            (Arc::clone(resource), owner, reply)
         });
-        for (resource, owner, reply) in replies.into_inner().unwrap_or_else(PoisonError::into_inner) {
+        for (resource, owner, reply) in replies {
             match reply {
                 Ok(meta) if Uid::new(&meta.uid) == owner.uid => self.observe(&resource, &meta),
                 Ok(_) => self.inventory.record_absent(owner),
@@ -286,15 +269,11 @@ impl ClusterView {
 
     /// Reads full objects in parallel, and skips objects that cannot be read.
     pub(crate) fn read_all(&self, objects: Vec<Uid>) -> BTreeMap<Uid, Value> {
-        let found = Mutex::new(BTreeMap::new());
-        send_in_parallel(objects, |uid| {
-            let Some(node) = self.inventory.graph().get(&uid) else { return };
-            let Some(resource) = self.inventory.resource(node) else { return };
-            if let Some(object) = self.read_if_possible(resource, node.namespace(), node.name()) {
-                lock(&found).insert(uid, object);
-            }
+        let found = map_in_parallel(objects, |uid| {
+            let Target { resource, namespace, name } = self.target_of(&uid)?;
+            Some((uid, self.read_if_possible(&resource, &namespace, &name)?))
         });
-        found.into_inner().unwrap_or_else(PoisonError::into_inner)
+        found.into_iter().flatten().collect()
     }
 
     /// Adds an object to the inventory.
@@ -320,17 +299,13 @@ impl ClusterView {
     }
 }
 
+fn with_metadata(path: &str, object: Value) -> WholeRead {
+    let meta = wire::read_object(Format::Json, object.to_string().as_bytes())
+        .map_err(|error| Error::Decode { request: format!("GET {path}"), cause: error.to_string() })?;
+    Ok((meta, object))
+}
+
 /// The gap for an API version that discovery could not read.
 fn unavailable((version, cause): &(String, String)) -> Gap {
     Gap::Unlisted(version.clone(), Fault::Outage(cause.clone()))
-}
-
-/// Like [`send_in_parallel`], for the patches that race with a provisioner.
-pub(crate) fn send_urgently<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
-    gc_threads::for_each_in_parallel(items.into_iter(), 4 * THREADS, "request", STACK_BYTES, handle);
-}
-
-/// Calls `handle` for each item, on up to `THREADS` threads.
-pub(crate) fn send_in_parallel<T: Send>(items: Vec<T>, handle: impl Fn(T) + Sync) {
-    gc_threads::for_each_in_parallel(items.into_iter(), THREADS, "request", STACK_BYTES, handle);
 }

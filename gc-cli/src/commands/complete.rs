@@ -12,6 +12,7 @@ use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::commands::Args;
 use crate::output::failure::Failure;
+use crate::output::progress::Indicator;
 use crate::output::style::Style;
 use crate::past::{self, Sources};
 
@@ -61,7 +62,7 @@ pub(crate) fn complete(
         }
     }
     let connection = typed_connection(connection, connection_flags, &connection_words);
-    let connect = || Cluster::connect(connection.as_ref()?, None).ok();
+    let connect = || Cluster::connect(connection.as_ref()?, Indicator::default()).ok();
     let values: Vec<String> = if is_namespace {
         connect().and_then(|it| types_or_names(&it, &["namespaces"], word, None)).unwrap_or_default()
     } else if is_flag_value {
@@ -146,6 +147,7 @@ fn deleted_names(
     namespace: &str,
 ) -> Option<BTreeSet<String>> {
     let sources = Sources::find(cluster, connection, None).ok()?;
+    sources.server.skip_clock();
     let mut selection = Selection::default();
     selection.types = vec![Wanted::new(resource, "")];
     selection.namespace = namespace.into();

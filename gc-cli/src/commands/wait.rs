@@ -10,6 +10,7 @@ use gc_print::{Block, age};
 use serde_json::json;
 
 use crate::args::{Format, Objects, SelectorFlags};
+use crate::cluster::objects::read_metadata;
 use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::json::{self, Document};
@@ -108,13 +109,18 @@ fn poll(
 ) -> Result<Vec<Awaited>, Failure> {
     cluster.forget();
     let targets: Vec<Target> = awaited.iter().map(|it| it.target.clone()).collect();
+    let replies = read_metadata(&cluster.client, &targets);
+    for (target, reply) in targets.iter().zip(&replies) {
+        if let Ok(Some(meta)) = reply {
+            cluster.observe(&target.resource, meta);
+        }
+    }
     let mut remaining = Vec::new();
-    for (mut object, reply) in awaited.into_iter().zip(cluster.read_each(&targets)) {
+    for (mut object, reply) in awaited.into_iter().zip(replies) {
         let Awaited { target, uid, last, written } = &mut object;
         let shown = cluster.target_name(target);
         let meta = match reply {
-            Ok((meta, _)) => Some(meta).filter(|meta| Uid::new(&meta.uid) == *uid),
-            Err(Error::Status(status)) if status.proves_absent(&target.resource, &target.name) => None,
+            Ok(meta) => meta.filter(|meta| Uid::new(&meta.uid) == *uid),
             Err(Error::Status(status)) if status.code == 404 && is_definition_gone(cluster, target) => None,
             Err(error) => return Err(error.into()),
         };

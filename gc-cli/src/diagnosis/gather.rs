@@ -1,19 +1,18 @@
 //! Answers the questions of gc-why from the cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
+use std::collections::BTreeSet;
 
 use gc_api::ObjectId;
 use gc_graph::{Node, Uid};
 use gc_inventory::FoundCause;
-use gc_threads::lock;
 use gc_why::{Answer, Collected, Facts, Holders, Question};
 
 use super::collected::collected;
+use super::holders;
 use super::losses::Appraiser;
-use super::{holders, requests};
+use super::requests::Requests;
 use crate::cluster::users::find_users;
-use crate::cluster::{Cluster, ClusterView, Fault, send_in_parallel};
+use crate::cluster::{Cluster, ClusterView, Fault};
 use crate::output::failure::Failure;
 
 #[derive(Default)]
@@ -42,13 +41,9 @@ pub(super) fn gather_all<T>(
     diagnose: impl Fn(&Facts) -> T,
 ) -> (T, Gaps) {
     let (mut gaps, mut appraiser) = (Gaps::default(), Appraiser::new(needs_all));
+    let mut requests = Requests::default();
     let ask = |questions: &[Question]| {
-        let answers = Mutex::new(BTreeMap::new());
-        let distinct: BTreeSet<Question> = questions.iter().map(as_request).collect();
-        send_in_parallel(distinct.iter().collect(), |question| {
-            let answer = requests::answer(cluster, question).or_else(|| owners(cluster, question));
-            lock(&answers).extend(answer.map(|answer| (question.clone(), answer)));
-        });
+        let mut answers = requests.answer(cluster, questions.iter().map(as_request).collect());
         let answer = |question: &Question| {
             if let Question::Losses(deletion) = question {
                 return Answer::Losses(appraiser.answer(cluster, deletion));
@@ -57,8 +52,8 @@ pub(super) fn gather_all<T>(
                 return Answer::Leftovers(appraiser.leftovers(cluster, namespace));
             }
             let answer = match question {
-                Question::Log { .. } => lock(&answers).get(&as_request(question)).cloned(),
-                _ => lock(&answers).remove(question),
+                Question::Log { .. } => answers.get(&as_request(question)).cloned(),
+                _ => answers.remove(question),
             };
             let answer = answer.unwrap_or_else(|| from_inventory(cluster, question, needs_all, &mut gaps));
             if let (Question::List { resource, .. }, Answer::Failed(403, _)) = (question, &answer) {
@@ -78,13 +73,6 @@ fn as_request(question: &Question) -> Question {
         words.clear();
     }
     request
-}
-
-fn owners(cluster: &Cluster, question: &Question) -> Option<Answer> {
-    let Question::Owners(id) = question else { return None };
-    let resource = cluster.kinds.resolve(&id.api_version, &id.kind)?;
-    let object = cluster.read_if_possible(resource, &id.namespace, &id.name)?;
-    Some(requests::owners(cluster, id, &object))
 }
 
 fn from_inventory(

@@ -256,7 +256,9 @@ impl Appraiser {
         let objects: Vec<ObjectId> = nodes().filter(matters).map(object_id).collect();
         let facts = self.facts.get_or_insert_with(|| Facts::new(0, &cluster.discovery.resources));
         let ask = |questions: &[_]| {
-            questions.iter().map_while(|question| requests::answer(cluster, question)).collect()
+            let mut answers =
+                requests::Requests::default().answer(cluster, questions.iter().cloned().collect());
+            questions.iter().map_while(|question| answers.remove(question)).collect()
         };
         facts.gather(ask, |facts| protected_objects(facts, &objects))
     }

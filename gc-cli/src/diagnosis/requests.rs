@@ -1,21 +1,127 @@
-//! Answers the questions of gc-why that need one request, or the pages of one list.
+//! Answers the questions of gc-why that need requests, and not the inventory. Similar questions share a list.
 
-use gc_api::{ObjectId, escape_into};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use gc_api::json::Json;
+use gc_api::{ObjectExt, ObjectId, Target, escape_into};
 use gc_client::wire::{self, Format};
 use gc_client::{ApiResource, Error, Request};
 use gc_why::{Answer, Owners, Question, is_refusal};
 use gc_why_client::{failed, get, list};
 use serde_json::{Value, json};
 
-use crate::cluster::Cluster;
-use crate::cluster::owners::judge;
+use crate::cluster::objects::{LIST_FROM, list_objects};
+use crate::cluster::owners::{Relatives, owners_of};
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::output::ttl::stays_until;
 
 /// The end of a log that is searched. The kubelet applies `limitBytes` to the beginning of these lines.
 const LOG_TAIL: &str = "tailLines=2000&limitBytes=8000000";
 
-/// Returns `None` for a question about the inventory. Records failed requests in `cluster`.
-pub(super) fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
+/// Sends the requests of one diagnosis.
+#[derive(Default)]
+pub(super) struct Requests {
+    /// The objects that were read and are not terminating, by their question. A question about their owners can follow.
+    living: BTreeMap<Question, Value>,
+}
+
+impl Requests {
+    /// The result lacks the questions about the inventory. Records failed requests in `cluster`.
+    pub(super) fn answer(
+        &mut self,
+        cluster: &Cluster,
+        mut open: BTreeSet<Question>,
+    ) -> BTreeMap<Question, Answer> {
+        let dependents = Vec::from_iter(open.iter().filter_map(|question| match question {
+            Question::Owners(id) => Some((id.clone(), question_for(cluster, id)?)),
+            _ => None,
+        }));
+        let unread = dependents.iter().map(|(_, get)| get).filter(|get| !self.living.contains_key(get));
+        open.extend(unread.cloned());
+
+        let mut answers = objects_from_lists(cluster, &open);
+        answers.append(&mut events_from_lists(cluster, &open));
+        open.retain(|question| !answers.contains_key(question));
+        let rest =
+            map_in_parallel(open.into_iter().collect(), |it| answer(cluster, &it).map(|answer| (it, answer)));
+        answers.extend(rest.into_iter().flatten());
+
+        for (question, answer) in &answers {
+            if let (Question::Get { .. }, Answer::Objects(objects)) = (question, answer) {
+                let living = objects.iter().filter(|object| !object.is_terminating());
+                self.living.extend(living.map(|object| (question.clone(), object.clone())));
+            }
+        }
+        let objects = dependents.into_iter().filter_map(|(id, get)| match answers.get(&get) {
+            Some(Answer::Objects(objects)) => Some((id, objects.first()?)),
+            _ => Some((id, self.living.get(&get)?)),
+        });
+        let mut of_owners = owners(cluster, objects.collect());
+        answers.append(&mut of_owners);
+        answers
+    }
+}
+
+/// The question that reads an object.
+fn question_for(cluster: &Cluster, id: &ObjectId) -> Option<Question> {
+    let resource = cluster.kinds.resolve(&id.api_version, &id.kind)?.to_string();
+    Some(Question::Get { resource, namespace: id.namespace.clone(), name: id.name.clone() })
+}
+
+/// Answers those questions about single objects for which a list costs less.
+fn objects_from_lists(cluster: &Cluster, open: &BTreeSet<Question>) -> BTreeMap<Question, Answer> {
+    let (mut questions, mut targets) = (Vec::new(), Vec::new());
+    for question in open {
+        if let Question::Get { resource, namespace, name } = question
+            && let Some(resource) = cluster.resource_named(resource)
+            && resource.namespaced != namespace.is_empty()
+        {
+            let resource = Arc::new(resource.clone());
+            questions.push(question);
+            targets.push(Target { resource, namespace: namespace.clone(), name: name.clone() });
+        }
+    }
+    let mut answers = BTreeMap::new();
+    for (index, read) in list_objects(&cluster.client, &targets, |_, object| Some(object)) {
+        if let Ok(object) = read {
+            let answer = object.map_or(Answer::Absent, |object| Answer::Objects(vec![object]));
+            answers.insert(questions[index].clone(), answer);
+        }
+    }
+    answers
+}
+
+/// Answers the questions about the events of many objects of one kind with one list. For each list, the server reads
+/// all events of the namespace from etcd.
+fn events_from_lists(cluster: &Cluster, open: &BTreeSet<Question>) -> BTreeMap<Question, Answer> {
+    let mut groups: BTreeMap<(&str, &str), BTreeMap<&str, &Question>> = BTreeMap::new();
+    for question in open {
+        if let Question::List { resource, namespace, labels, fields } = question
+            && (resource.as_str(), labels.as_str()) == ("events", "")
+            && let Some((selector, name)) = fields.split_once(",involvedObject.name=")
+            && !name.contains(['\\', ','])
+        {
+            groups.entry((namespace, selector)).or_default().insert(name, question);
+        }
+    }
+    groups.retain(|_, questions| LIST_FROM <= questions.len());
+    let answers = map_in_parallel(groups.into_iter().collect(), |((namespace, selector), questions)| {
+        let listed = list(&cluster.client, cluster.resource_named("events")?, namespace, "", selector);
+        let Ok(Answer::Objects(events)) = listed else { return None };
+        let mut by_name: BTreeMap<String, Vec<Value>> = BTreeMap::new();
+        for event in events {
+            by_name.entry(event.text("involvedObject.name").into()).or_default().push(event);
+        }
+        Some(Vec::from_iter(questions.into_iter().map(|(name, question)| {
+            (question.clone(), Answer::Objects(by_name.remove(name).unwrap_or_default()))
+        })))
+    });
+    answers.into_iter().flatten().flatten().collect()
+}
+
+/// Answers a question that needs one request, or the pages of one list.
+fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
     let with = |name: &str, request: &dyn Fn(&ApiResource) -> Result<Answer, Error>| {
         let Some(resource) = cluster.resource_named(name) else {
             return Answer::Failed(404, format!("{name} is not served"));
@@ -75,18 +181,23 @@ fn log(cluster: &Cluster, pod: &str, container: &str, is_previous: bool) -> Resu
     Ok(Answer::Lines(String::from_utf8_lossy(&response.body).lines().map(String::from).collect()))
 }
 
-/// Reads the owners of a full object.
-pub(super) fn owners(cluster: &Cluster, id: &ObjectId, object: &Value) -> Answer {
-    let Ok(meta) = wire::read_object(Format::Json, object.to_string().as_bytes()) else {
-        return Answer::Owners(Owners::default());
-    };
-    let (owners, verdict) = judge(cluster, &meta);
-    let mut found = gc_why_client::owners(&cluster.discovery, &cluster.kinds, &meta.namespace, owners);
-    found.is_garbage = matches!(verdict, Some(gc_core::Verdict::Delete { .. }));
-    found.stays_until = cluster
-        .kinds
-        .resolve(&id.api_version, &id.kind)
-        .map(|it| stays_until(it, object))
-        .unwrap_or_default();
-    Answer::Owners(found)
+/// Reads the owners of full objects.
+fn owners(cluster: &Cluster, objects: Vec<(ObjectId, &Value)>) -> BTreeMap<Question, Answer> {
+    let metadata =
+        objects.iter().map(|(_, it)| wire::read_object(Format::Json, it.to_string().as_bytes()).ok());
+    let metadata = Vec::from_iter(metadata);
+    let relatives = Relatives::read(cluster, metadata.iter().flatten().flat_map(|it| owners_of(cluster, it)));
+    let mut answers = BTreeMap::new();
+    for ((id, object), meta) in objects.into_iter().zip(&metadata) {
+        let mut found = Owners::default();
+        if let Some(meta) = meta {
+            let (owners, verdict) = relatives.judge(cluster, meta);
+            found = gc_why_client::owners(&cluster.discovery, &cluster.kinds, &meta.namespace, owners);
+            found.is_garbage = matches!(verdict, Some(gc_core::Verdict::Delete { .. }));
+            let resource = cluster.kinds.resolve(object.api_version(), object.kind());
+            found.stays_until = resource.map(|it| stays_until(it, object)).unwrap_or_default();
+        }
+        answers.insert(Question::Owners(id), Answer::Owners(found));
+    }
+    answers
 }

@@ -15,7 +15,12 @@ use crate::cluster::Cluster;
 const ATTEMPTS_MAX: usize = 10;
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
+const ACCEPT_WHOLE: &str = "application/json";
+const ACCEPT_METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json";
+
 pub(crate) struct Sender {
+    /// The form in which the server returns the stored object.
+    accept: &'static str,
     writer: Writer,
     is_dry_run: bool,
 }
@@ -32,11 +37,16 @@ pub(crate) struct DeleteOptions<'a> {
 
 impl Sender {
     pub(super) fn for_dry_runs(cluster: &Cluster) -> Sender {
-        Sender { writer: Writer::new(cluster.client.clone()), is_dry_run: true }
+        Sender { writer: Writer::new(cluster.client.clone()), is_dry_run: true, accept: ACCEPT_WHOLE }
     }
 
     pub(super) fn for_writes(cluster: &Cluster) -> Sender {
         Sender { is_dry_run: false, ..Sender::for_dry_runs(cluster) }
+    }
+
+    /// The same sender, but the server may return only the metadata of the stored object.
+    pub(crate) fn with_metadata_replies(&self) -> Sender {
+        Sender { writer: self.writer.clone(), is_dry_run: self.is_dry_run, accept: ACCEPT_METADATA }
     }
 
     pub(crate) fn is_dry_run(&self) -> bool {
@@ -47,7 +57,7 @@ impl Sender {
     pub(crate) fn create(&self, target: &Target, object: &Value) -> Result<Value, Error> {
         let (url, body) =
             (self.url(&target.resource.path(&target.namespace, ""), FIELD_MANAGER), object.to_string());
-        self.send(&Request::json(Method::POST, &url, body.as_bytes()))
+        self.send(Request::json(Method::POST, &url, body.as_bytes()))
     }
 
     /// Sends a merge patch, which has its preconditions in `metadata`. Returns the stored object.
@@ -56,7 +66,7 @@ impl Sender {
     }
 
     pub(crate) fn patch_metadata(&self, target: &Target, metadata: &Value) -> Result<(), Error> {
-        self.patch(target, &json!({ "metadata": metadata })).map(drop)
+        self.with_metadata_replies().patch(target, &json!({ "metadata": metadata })).map(drop)
     }
 
     pub(crate) fn patch_status(&self, target: &Target, patch: &Value) -> Result<Value, Error> {
@@ -101,7 +111,7 @@ impl Sender {
 
     fn patch_at(&self, path: &str, patch: &Value) -> Result<Value, Error> {
         let (url, body) = (self.url(path, PATCH_MANAGER), patch.to_string());
-        self.send(&Request {
+        self.send(Request {
             content_type: MERGE_PATCH,
             ..Request::json(Method::PATCH, &url, body.as_bytes())
         })
@@ -111,8 +121,9 @@ impl Sender {
         format!("{path}?fieldManager={manager}{}", if self.is_dry_run { "&dryRun=All" } else { "" })
     }
 
-    fn send(&self, request: &Request<'_>) -> Result<Value, Error> {
-        Ok(serde_json::from_slice(&self.writer.send_ok(request)?.body).unwrap_or_default())
+    fn send(&self, request: Request<'_>) -> Result<Value, Error> {
+        let request = Request { accept: self.accept, ..request };
+        Ok(serde_json::from_slice(&self.writer.send_ok(&request)?.body).unwrap_or_default())
     }
 }
 

@@ -9,8 +9,8 @@ use gc_client::{ApiResource, Error};
 use gc_graph::{Uid, group_of};
 use serde_json::{Value, json};
 
+use crate::cluster::objects::read_objects;
 use crate::cluster::{Cluster, ClusterView};
-use crate::save::read_objects;
 use crate::select::helm::{Driver, Release};
 
 /// Where an answer comes from. Single objects are read together, because a list can be faster.

@@ -244,6 +244,14 @@ impl<'a> Report<'a> {
         self.out.flush()
     }
 
+    /// Like [`Report::print`], for a command whose exit status stays that of the answer if the reader has seen enough.
+    pub(crate) fn print_early(&mut self, cluster: &dyn Coverage) -> io::Result<()> {
+        match self.print(cluster) {
+            Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
+            printed => printed,
+        }
+    }
+
     /// Prints the rest of the output, and returns the exit status. `result` is whether the command has found something
     /// that needs attention.
     pub(crate) fn finish(mut self, cluster: &dyn Coverage, result: Result<bool, Failure>) -> u8 {

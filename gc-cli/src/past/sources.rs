@@ -1,6 +1,7 @@
 //! The two sources of gc-undo: the API server's past, and the trash.
 
 use std::collections::BTreeSet;
+use std::thread;
 
 use gc_client::{ApiResource, Error};
 use gc_past::Past;
@@ -22,15 +23,20 @@ pub(crate) fn resources(cluster: &Cluster) -> Vec<ApiResource> {
 }
 
 pub(crate) fn open(cluster: &Cluster) -> Result<Past, Failure> {
-    let progress = cluster.progress;
-    let show = move |done, total| {
-        if let Some(progress) = progress {
-            progress.show_past(done, total);
-        }
-    };
+    open_with(cluster, stored_resources(cluster))
+}
+
+fn stored_resources(cluster: &Cluster) -> Vec<ApiResource> {
     let mut resources = resources(cluster);
     // Deleted objects expire, so an error must not end the search.
     cluster.noting(&"the stored versions of custom resources", cluster.use_stored_versions(&mut resources));
+    resources
+}
+
+/// Records no gaps in `cluster`, so it can run beside other reads.
+fn open_with(cluster: &Cluster, resources: Vec<ApiResource>) -> Result<Past, Failure> {
+    let progress = cluster.progress.clone();
+    let show = move |done, total| progress.show(|| format!("Read the past of {done} of {total} resources"));
     Past::open(&cluster.client, resources, &cluster.namespace, show).map_err(|error| match error {
         Error::Status(status) if status.code == 403 => Failure::new(format!(
             "you may not list anything in the namespace {}",
@@ -62,13 +68,17 @@ impl Sources {
         connection: &Connection,
         daemon: Option<&str>,
     ) -> Result<Sources, Failure> {
-        let server = open(cluster)?;
+        let resources = stored_resources(cluster);
         let has_trash = |url: &&str| {
             Daemon::new(url).is_ok_and(|daemon| daemon.flag("trash-dir").is_some_and(|it| !it.is_empty()))
         };
-        Ok(Sources {
-            server,
-            trash: Trash::open(cluster, connection, daemon.filter(has_trash), None).transpose(),
+        thread::scope(|threads| {
+            let opener = thread::Builder::new().name("past".into());
+            let opener = opener.spawn_scoped(threads, || open_with(cluster, resources))?;
+            let trash = Trash::open(cluster, connection, daemon.filter(has_trash), None).transpose();
+            let server =
+                opener.join().map_err(|_| Failure::new("bug: the search of the past has panicked"))??;
+            Ok(Sources { server, trash })
         })
     }
 

@@ -1,7 +1,6 @@
 //! Saves objects to a file that `restore` reads.
 
 mod place;
-mod read;
 mod tracker;
 mod write;
 
@@ -18,10 +17,10 @@ use gc_print::{Block, Command, Document};
 use gc_restore::file;
 use serde_json::Value;
 
-pub(crate) use self::read::read_objects;
 use self::tracker::{Entry, server_version};
 pub(crate) use self::tracker::{Tracker, Unread};
 pub(crate) use self::write::create_private;
+use crate::cluster::objects::read_objects;
 use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::{json, text};

@@ -19,7 +19,8 @@ use gc_threads::lock;
 use gc_undo::{Record, is_being_deleted, version_of};
 use serde_json::Value;
 
-use super::{cannot_write, document, name_of, read_objects, sibling, write};
+use super::{cannot_write, document, name_of, sibling, write};
+use crate::cluster::objects::{read_metadata, read_objects};
 use crate::cluster::{Cluster, send_in_parallel};
 use crate::output::failure::Failure;
 
@@ -156,26 +157,17 @@ impl Tracker {
         let tracked = Vec::from_iter(entries.filter_map(|(index, it)| Some((index, it.tracked.as_mut()?))));
         let targets = Vec::from_iter(tracked.iter().map(|(_, it)| it.target.clone()));
         let read_after = server_version(cluster, &targets);
-        let reads = read_objects(&cluster.client, &targets, |position, object| {
-            let (_, known) = &tracked[position];
-            Some(if object.graph_uid() != known.uid || is_being_deleted(&object) {
-                Seen::Deleted
-            } else if object.resource_version() == known.resource_version {
-                Seen::Unchanged
-            } else {
-                Seen::Changed(object)
-            })
-        });
+        let reads = read_changes(cluster, &Vec::from_iter(tracked.iter().map(|(_, it)| &**it)));
         let mut changed = BTreeMap::new();
         let mut deleted = Vec::new();
         for ((index, known), read) in tracked.into_iter().zip(reads) {
             match read {
-                Ok(Some(Seen::Unchanged)) => known.read_after = read_after.or(known.read_after),
-                Ok(Some(Seen::Changed(object))) => {
+                Ok(Seen::Unchanged) => known.read_after = read_after.or(known.read_after),
+                Ok(Seen::Changed(object)) => {
                     known.read_after = read_after.or(known.read_after);
                     changed.insert(index, object);
                 }
-                Ok(Some(Seen::Deleted) | None) => deleted.push(index),
+                Ok(Seen::Deleted) => deleted.push(index),
                 Err(error) => {
                     unread.push(Unread { uid: known.uid.clone(), name: name_of(&known.target), error });
                 }
@@ -261,6 +253,28 @@ impl Tracker {
         self.is_written = true;
         Ok(())
     }
+}
+
+/// Reads the metadata of all objects, and the content of only those that have changed.
+fn read_changes(cluster: &Cluster, tracked: &[&Tracked]) -> Vec<Result<Seen, Error>> {
+    let targets = Vec::from_iter(tracked.iter().map(|it| it.target.clone()));
+    let (mut seen, mut changed) = (Vec::new(), Vec::new());
+    for (known, read) in tracked.iter().zip(read_metadata(&cluster.client, &targets)) {
+        let intact = read.map(|meta| meta.filter(|it| Uid::new(&it.uid) == known.uid && !it.being_deleted));
+        if matches!(&intact, Ok(Some(meta)) if meta.resource_version != known.resource_version) {
+            changed.push(seen.len());
+        }
+        seen.push(intact.map(|meta| if meta.is_some() { Seen::Unchanged } else { Seen::Deleted }));
+    }
+    let targets = Vec::from_iter(changed.iter().map(|position| targets[*position].clone()));
+    let reads = read_objects(&cluster.client, &targets, |index, object| {
+        let is_intact = object.graph_uid() == tracked[changed[index]].uid && !is_being_deleted(&object);
+        is_intact.then_some(object)
+    });
+    for (position, read) in changed.into_iter().zip(reads) {
+        seen[position] = read.map(|object| object.map_or(Seen::Deleted, Seen::Changed));
+    }
+    seen
 }
 
 /// The present version of the server, if `targets` are any and the user may list something.

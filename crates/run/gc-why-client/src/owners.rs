@@ -3,7 +3,7 @@
 use std::fmt;
 
 use gc_api::{FOREGROUND_FINALIZER, Kinds, ORPHAN_FINALIZER, ObjectId};
-use gc_client::{ApiResource, Client, Discovery, Error, OwnerReference};
+use gc_client::{ApiResource, Client, Discovery, Error, ObjectMeta, OwnerReference};
 use gc_core::Class;
 use gc_why::{OwnerClass, Owners};
 
@@ -67,13 +67,25 @@ pub fn read_owner<'k>(
     reference: &OwnerReference,
     namespace: &str,
 ) -> OwnerState<'k> {
+    classify_owner(kinds, reference, namespace, |resource, namespace| {
+        client.read(resource, namespace, &reference.name)
+    })
+}
+
+/// Like [`read_owner`], but `read` returns the owner, given its resource and its namespace.
+pub fn classify_owner<'k>(
+    kinds: &'k Kinds,
+    reference: &OwnerReference,
+    namespace: &str,
+    read: impl FnOnce(&ApiResource, &str) -> Result<ObjectMeta, Error>,
+) -> OwnerState<'k> {
     let Some(resource) = kinds.resolve(&reference.api_version, &reference.kind) else {
         return OwnerState::NotServed;
     };
     if resource.namespaced && namespace.is_empty() {
         return OwnerState::WrongScope;
     }
-    match client.read(resource, if resource.namespaced { namespace } else { "" }, &reference.name) {
+    match read(resource, if resource.namespaced { namespace } else { "" }) {
         Ok(owner) if owner.uid != reference.uid => OwnerState::Replaced,
         Ok(owner) if !owner.being_deleted => OwnerState::Exists,
         Ok(owner) if owner.has_finalizer(ORPHAN_FINALIZER) => OwnerState::Orphaning,

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use self::plan::{Edit, Plan, Planner};
 use crate::args::{Confirmation, Format, Objects};
-use crate::cluster::{Cluster, ClusterView};
+use crate::cluster::{Cluster, ClusterView, SMALL_REQUESTS_MAX, map_in_parallel};
 use crate::diagnosis::{self, Cascade};
 use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::{Failure, Kind};
@@ -124,12 +124,16 @@ impl<'a> Change for Edits<'a> {
         rehearsal: Rehearsal,
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
-        for (target, plan) in self.plans {
-            // With --dry-run=server, the user has asked for the request, as with kubectl.
-            if rehearsal == Rehearsal::All
-                || cluster.served_by(&target.resource) != Some(ServedBy::Aggregated)
-            {
-                send(cluster, sender, target, plan, out.style)?;
+        // With --dry-run=server, the user has asked for the request, as with kubectl.
+        let checked = Vec::from_iter(self.plans.iter().filter(|(target, _)| {
+            rehearsal == Rehearsal::All || cluster.served_by(&target.resource) != Some(ServedBy::Aggregated)
+        }));
+        for batch in checked.chunks(SMALL_REQUESTS_MAX) {
+            let replies = map_in_parallel(batch.to_vec(), |(target, plan)| {
+                sender.patch_metadata(target, &plan.metadata)
+            });
+            for ((target, _), reply) in batch.iter().zip(replies) {
+                reply.map_err(|error| describe_refusal(cluster, target, error, out.style))?;
             }
         }
         Ok(())
@@ -233,8 +237,11 @@ fn plan_all(
         out.warn(format!("skipping {} of {selected} objects: those that {which}", selected - found.len()));
     }
     let mut plans = Vec::new();
-    for Selected { target, .. } in found {
-        match planner.plan(cluster, &target) {
+    let targets = Vec::from_iter(found.into_iter().map(|it| it.target));
+    let reads = cluster.read_each(&targets);
+    let planned = planner.plan_each(cluster, &targets, reads);
+    for (target, plan) in targets.into_iter().zip(planned) {
+        match plan {
             Ok(plan) => plans.push((target, plan)),
             Err(failure) if failure.request().is_some() => return Err(failure),
             Err(failure) => out.fail(failure),
@@ -248,8 +255,8 @@ fn require_complete(cluster: &Cluster, style: &Style) -> Result<(), Failure> {
     check_failures(cluster, &BTreeSet::new(), style)
 }
 
-/// Sends the patches, and returns the plans that were applied. An object that has changed or is gone is reported and
-/// skipped. Any other error ends the command.
+/// Sends the patches in batches, and returns the plans that were applied. An object that has changed or is gone is
+/// reported and skipped. After any other error, no further batch is sent.
 fn apply<'p>(
     cluster: &mut ClusterView,
     sender: &Sender,
@@ -258,35 +265,32 @@ fn apply<'p>(
     out: &mut Report<'_>,
 ) -> Vec<&'p Plan> {
     let mut applied = Vec::new();
-    for (target, plan) in plans {
-        // Plan again, because an owner may have been deleted while the prompt was open. The patch's preconditions would
-        // not detect that: they cover only the patched object.
-        let sent = planner.plan(cluster, target).and_then(|now| {
-            require_complete(cluster, out.style)?;
-            if now.metadata == plan.metadata {
-                send(cluster, sender, target, plan, out.style)
-            } else if now.metadata["resourceVersion"] == plan.metadata["resourceVersion"] {
-                Err(changed(&format!("the new owner of {}", cluster.target_name(target))))
-            } else {
-                Err(changed(&cluster.target_name(target)))
-            }
+    for batch in plans.chunks(SMALL_REQUESTS_MAX) {
+        let checks = check_again(cluster, planner, batch, out.style);
+        let valid = batch.iter().zip(&checks).map(|(planned, check)| check.is_ok().then_some(planned));
+        let replies = map_in_parallel(valid.collect(), |planned| {
+            planned.map_or(Ok(()), |(target, plan)| sender.patch_metadata(target, &plan.metadata))
         });
-        let Err(failure) = sent else {
-            applied.push(plan);
-            if out.format == Format::Text {
-                // Ignore write errors: the user has confirmed all changes, whether or not anybody reads on.
-                out.lines("", &format!("{} was changed.", cluster.target_name(target)));
-                let _ = out.print(cluster);
+        let mut goes_on = true;
+        for (((target, plan), check), reply) in batch.iter().zip(checks).zip(replies) {
+            match check.and(reply.map_err(|error| describe_refusal(cluster, target, error, out.style))) {
+                Ok(()) => {
+                    applied.push(plan);
+                    if out.format == Format::Text {
+                        out.lines("", &format!("{} was changed.", cluster.target_name(target)));
+                    }
+                }
+                Err(failure) => {
+                    goes_on &= concerns_only(target, &failure);
+                    out.fail(failure);
+                }
             }
-            continue;
-        };
-        let concerns_only_it = match failure.request() {
-            Some(Error::Status(status)) => status.proves_absent(&target.resource, &target.name),
-            Some(_) => false,
-            None => failure.kind != Kind::Incomplete,
-        };
-        out.fail(failure);
-        if !concerns_only_it {
+        }
+        if out.format == Format::Text {
+            // Ignore write errors: the user has confirmed all changes, whether or not anybody reads on.
+            let _ = out.print(cluster);
+        }
+        if !goes_on {
             break;
         }
     }
@@ -296,27 +300,59 @@ fn apply<'p>(
     applied
 }
 
-fn send(
-    cluster: &ClusterView,
-    sender: &Sender,
-    target: &Target,
-    plan: &Plan,
+/// Plans again, because an owner may have been deleted while the prompt was open. The patch's preconditions would not
+/// detect that: they cover only the patched object. The results end with the first failure that ends the command.
+fn check_again(
+    cluster: &mut ClusterView,
+    planner: &mut Planner<'_>,
+    batch: &[(Target, Plan)],
     style: &Style,
-) -> Result<(), Failure> {
-    match sender.patch_metadata(target, &plan.metadata) {
-        Ok(()) => Ok(()),
-        Err(Error::Status(status)) if status.code == 409 => Err(changed(&cluster.target_name(target))),
-        Err(Error::Status(status))
-            if status.message == format!("namespaces {:?} not found", target.namespace) =>
-        {
+) -> Vec<Result<(), Failure>> {
+    let targets = Vec::from_iter(batch.iter().map(|(target, _)| target.clone()));
+    let reads = cluster.read_at_once(&targets);
+    let mut checks = Vec::new();
+    for ((target, plan), now) in batch.iter().zip(planner.plan_each(cluster, &targets, reads)) {
+        let check = now.and_then(|now| {
+            require_complete(cluster, style)?;
+            if now.metadata == plan.metadata {
+                Ok(())
+            } else if now.metadata["resourceVersion"] == plan.metadata["resourceVersion"] {
+                Err(changed(&format!("the new owner of {}", cluster.target_name(target))))
+            } else {
+                Err(changed(&cluster.target_name(target)))
+            }
+        });
+        let is_last = check.as_ref().is_err_and(|failure| !concerns_only(target, failure));
+        checks.push(check);
+        if is_last {
+            break;
+        }
+    }
+    checks
+}
+
+/// Whether the other objects can still be changed after this failure.
+fn concerns_only(target: &Target, failure: &Failure) -> bool {
+    match failure.request() {
+        Some(Error::Status(status)) => status.proves_absent(&target.resource, &target.name),
+        Some(_) => false,
+        None => failure.kind != Kind::Incomplete,
+    }
+}
+
+/// Words the error of a patch.
+fn describe_refusal(cluster: &ClusterView, target: &Target, error: Error, style: &Style) -> Failure {
+    match error {
+        Error::Status(status) if status.code == 409 => changed(&cluster.target_name(target)),
+        Error::Status(status) if status.message == format!("namespaces {:?} not found", target.namespace) => {
             let name = cluster.target_name(target);
             // Creating the namespace can destroy data, which `why` names before it gives that command.
             let namespace = format!("namespace/{}", target.namespace);
             let command = Command::plugin("why").word(&namespace);
-            Err(Failure::new(format!("{name} cannot be changed, because its namespace no longer exists"))
-                .hint_to_run("creating it again can destroy data, so first run", command, style))
+            Failure::new(format!("{name} cannot be changed, because its namespace no longer exists"))
+                .hint_to_run("creating it again can destroy data, so first run", command, style)
         }
-        Err(error) => Err(error.into()),
+        error => error.into(),
     }
 }
 

@@ -9,11 +9,10 @@ use gc_core::owner::metadata;
 use gc_edit::{Editor, Fate, OwnerEditor, Refusal};
 use gc_explain::{FinalizerEntry, KnownFinalizer};
 use gc_graph::group_of;
-use gc_why_client::read_owner;
 use serde_json::{Value, json};
 
-use crate::cluster::owners::judge;
-use crate::cluster::{Cluster, ClusterView};
+use crate::cluster::owners::{Relatives, namespace_target, owners_of};
+use crate::cluster::{Cluster, ClusterView, WholeRead};
 use crate::diagnosis;
 use crate::output::failure::Failure;
 use crate::output::section::Label;
@@ -97,11 +96,37 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Reads the object and plans the edit. Fails if the edit is invalid or unsafe, for example if it would make the
-    /// garbage collector delete the object.
-    pub(crate) fn plan(&mut self, cluster: &mut ClusterView, target: &Target) -> Result<Plan, Failure> {
-        let (meta, object) = cluster.read(&target.resource, &target.namespace, &target.name)?;
-        let subject = Subject { name: cluster.target_name(target), target, meta, object };
+    /// Plans the edit of each object, given the result of reading it. The owners and namespaces are read now. A plan
+    /// fails if the edit is invalid or unsafe, for example if it would make the garbage collector delete the object.
+    pub(crate) fn plan_each(
+        &mut self,
+        cluster: &mut ClusterView,
+        targets: &[Target],
+        reads: Vec<WholeRead>,
+    ) -> Vec<Result<Plan, Failure>> {
+        let mut needed = Vec::new();
+        for (target, read) in targets.iter().zip(&reads) {
+            let Ok((meta, _)) = read else { continue };
+            match self.edit {
+                Edit::AddOwner { owner, .. } => needed.push(owner.beside(target)),
+                Edit::RemoveOwner(_) => needed.extend(owners_of(cluster, meta)),
+                Edit::RemoveFinalizer(_) => continue,
+            }
+            needed.extend(namespace_target(cluster, &meta.namespace));
+        }
+        let relatives = Relatives::read(cluster, needed);
+        targets.iter().zip(reads).map(|(target, read)| self.plan(cluster, target, read, &relatives)).collect()
+    }
+
+    fn plan(
+        &mut self,
+        cluster: &mut ClusterView,
+        target: &Target,
+        read: WholeRead,
+        relatives: &Relatives,
+    ) -> Result<Plan, Failure> {
+        let (meta, object) = read?;
+        let subject = Subject { name: cluster.target_name(target), target, meta, object, relatives };
         match *self.edit {
             Edit::AddOwner { owner, is_controller } => subject.add_owner(cluster, owner, is_controller),
             Edit::RemoveOwner(owner) => subject.remove_owner(cluster, owner),
@@ -119,6 +144,7 @@ struct Subject<'a> {
     target: &'a Target,
     meta: ObjectMeta,
     object: Value,
+    relatives: &'a Relatives,
 }
 
 impl Subject<'_> {
@@ -171,13 +197,13 @@ impl Subject<'_> {
     }
 
     fn owner_editor(&self, cluster: &mut ClusterView) -> Result<OwnerEditor<'_>, Failure> {
-        let is_namespace_terminating = cluster.terminating_namespace(&self.meta.namespace).is_some();
+        let is_namespace_terminating = self.relatives.is_namespace_terminating(cluster, &self.meta.namespace);
         let editor = Editor::new(&self.meta).and_then(|editor| editor.owners(is_namespace_terminating));
         editor.map_err(|refusal| self.refuse(cluster, refusal, ""))
     }
 
     fn remove_owner(&self, cluster: &mut ClusterView, owner: &str) -> Result<Plan, Failure> {
-        let (Subject { name, target, meta, object }, editor) = (self, self.owner_editor(cluster)?);
+        let (Subject { name, target, meta, object, relatives }, editor) = (self, self.owner_editor(cluster)?);
         let [removed] = references_to(cluster, meta, owner)[..] else {
             let owners = meta.owner_references.iter().map(|it| format!("{} ({})", shown(it), it.uid));
             let owners = owners.collect::<Vec<_>>().join(", ");
@@ -188,11 +214,11 @@ impl Subject<'_> {
         after.owner_references.retain(|it| it.uid != removed.uid);
         // An owner that cannot be read only makes the checks stricter. An object can therefore be released from an owner
         // whose API is gone for good.
-        let (others, _) = cluster.gaps.tolerate(|| judge(cluster, &after));
+        let (others, _) = cluster.gaps.tolerate(|| relatives.judge(cluster, &after));
         let (classes, states): (Vec<_>, Vec<_>) =
             others.iter().map(|(it, (class, state))| (*class, format!("{} ({state})", shown(it)))).unzip();
         let states = states.join(", ");
-        let class = read_owner(&cluster.client, &cluster.kinds, removed, &meta.namespace).class();
+        let class = relatives.state(cluster, removed, &meta.namespace).class();
         let is_gone = matches!(class, Some(Class::Dangling | Class::Waiting));
         let (metadata, fate) = editor
             .remove(removed, is_gone, &classes)
@@ -236,7 +262,8 @@ impl Subject<'_> {
         is_controller: bool,
     ) -> Result<Plan, Failure> {
         let (editor, found) = (self.owner_editor(cluster)?, owner.beside(self.target));
-        let (read, _) = cluster.read(&found.resource, &found.namespace, &found.name)?;
+        let read = self.relatives.get(cluster, &found.resource, &found.namespace, &found.name)?;
+        cluster.observe(&found.resource, &read);
         let owner = name(&found.resource.kind, &found.resource.api_version(), "", &found.name, "");
         let (metadata, replaced) = editor
             .add(&found.resource, &read, is_controller)

@@ -3,17 +3,18 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gc_api::{ObjectExt, Reference, Target};
+use gc_api::{Reference, Target};
+use gc_graph::Uid;
 use gc_print::Command;
 
 use super::object::Object;
 use super::registrations::{Registrations, Sweep};
 use super::waiting;
+use crate::cluster::objects::read_metadata;
 use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::and_more;
-use crate::save::read_objects;
 
 /// How long the operator's pods get to stop. The usual grace period is 30 s.
 const PODS_WAIT_MAX: Duration = Duration::from_secs(45);
@@ -93,8 +94,9 @@ pub(super) fn check_registrations(
 /// Warns about the `selected` objects that somebody has created again, for example from Git.
 pub(super) fn warn_about_returned(cluster: &Cluster, selected: &[Object], out: &mut Report<'_>) {
     let targets: Vec<Target> = selected.iter().map(|object| object.target.clone()).collect();
-    let uids = read_objects(&cluster.client, &targets, |_, object| Some(object.graph_uid()));
-    let is_new = |(object, uid): &(&Object, _)| matches!(uid, Ok(Some(uid)) if *uid != object.uid);
+    let uids = read_metadata(&cluster.client, &targets).into_iter();
+    let uids = uids.map(|read| read.ok().flatten().map(|meta| Uid::new(&meta.uid)));
+    let is_new = |(object, uid): &(&Object, _)| matches!(uid, Some(uid) if *uid != object.uid);
     let returned: Vec<&Object> = selected.iter().zip(uids).filter(is_new).map(|(object, _)| object).collect();
     if let Some(first) = returned.first() {
         let names = and_more(first.name(cluster), returned.len() - 1);

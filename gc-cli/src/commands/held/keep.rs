@@ -19,6 +19,7 @@ use super::send::{self, RequestState};
 use super::text::{self, rows_by_resource, say, subject};
 use crate::args::Confirmation;
 use crate::cluster::ClusterView;
+use crate::cluster::owners::{Relatives, namespace_target};
 use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::json;
@@ -57,7 +58,9 @@ impl<'a> Plan<'a> {
         let hidden = Hidden::around(cluster, &objects, &cluster.gaps.forbidden(), is_asked);
         let nodes = objects.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
         let mut terminating: BTreeSet<String> = nodes.map(|node| node.namespace().to_owned()).collect();
-        terminating.retain(|namespace| cluster.terminating_namespace(namespace).is_some());
+        let namespaces = terminating.iter().filter_map(|name| namespace_target(cluster, name));
+        let namespaces = Relatives::read(cluster, namespaces);
+        terminating.retain(|name| namespaces.is_namespace_terminating(cluster, name));
 
         let listing = Listing::new(&cluster.inventory, &cluster.discovery, &all);
         let parts: Vec<Rescue> =

@@ -6,7 +6,7 @@ use gc_restore::{RequestError, Restore};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::save::read_objects;
+use crate::cluster::objects::read_objects;
 
 pub(super) fn read_all(cluster: &Cluster, restore: &mut Restore) {
     loop {

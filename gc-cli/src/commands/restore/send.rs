@@ -13,9 +13,6 @@ use crate::cluster::{Cluster, send_in_parallel};
 use crate::driver::Sender;
 use crate::volumes::patch_volume;
 
-/// The progress line is redrawn after this number of writes.
-const PROGRESS_EVERY: usize = 100;
-
 /// Sends the writes in parallel, and returns each with the object that the server has stored.
 pub(super) fn send_all(
     cluster: &Cluster,
@@ -23,8 +20,6 @@ pub(super) fn send_all(
     sender: &Sender,
 ) -> Vec<(Write, Result<Value, Error>)> {
     let total = writes.len();
-    let progress = cluster.progress.filter(|_| PROGRESS_EVERY < total);
-    let show = |text: &str| progress.iter().for_each(|it| (it.write)(&format!("\r{text:40}\r")));
     let replies = Mutex::new(Vec::new());
     let sent = AtomicUsize::new(0);
     send_in_parallel(writes, |write| {
@@ -36,15 +31,14 @@ pub(super) fn send_all(
         replies.push((write, reply));
         replies.extend(follow_up.zip(second_reply));
         let sent = sent.fetch_add(1, Ordering::Relaxed) + 1;
-        if sent.is_multiple_of(PROGRESS_EVERY) {
-            show(&format!("Sent {sent} of {total} requests"));
-        }
+        cluster.progress.show(|| format!("Sent {sent} of {total} requests"));
     });
-    show("");
     std::mem::take(&mut *lock(&replies))
 }
 
-fn send(sender: &Sender, Write { method, target, body, .. }: &Write) -> Result<Value, Error> {
+fn send(sender: &Sender, write: &Write) -> Result<Value, Error> {
+    let Write { method, target, body, .. } = write;
+    let sender = if write.is_metadata_enough() { &sender.with_metadata_replies() } else { sender };
     let object = match method {
         Method::Create => sender.create(target, body),
         Method::Patch if target.resource.kind == "PersistentVolume" => {

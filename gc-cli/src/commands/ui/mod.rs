@@ -90,7 +90,7 @@ pub(crate) fn ui(
     }
 
     // Nobody looks at the terminal while the page searches the past.
-    cluster.hide_progress();
+    cluster.progress.turn_off();
     let daemon = Daemon::new(&backend.url)?;
     while !backend.thread.is_finished() {
         match requests.recv_timeout(POLL_INTERVAL) {

@@ -12,6 +12,7 @@ use crate::cluster::connection::Connection;
 use crate::cluster::{Cluster, ClusterView};
 use crate::diagnosis::{diagnose_with_backlog, new_facts};
 use crate::output::failure::Failure;
+use crate::output::progress::Indicator;
 use crate::output::report::{Report, describe_failures};
 use crate::output::style::Style;
 
@@ -23,7 +24,7 @@ pub(super) fn read(connection: &Connection, asked: &ObjectId, style: &Style) -> 
     connection.all_namespaces &= asked.namespace.is_empty();
     connection.drop_unused_namespace();
     // A view keeps the objects that it has listed, so each search needs its own.
-    let mut cluster = ClusterView::new(Cluster::connect(&connection, None)?);
+    let mut cluster = ClusterView::new(Cluster::connect(&connection, Indicator::default())?);
     let subject = if asked.name.is_empty() {
         cluster.list_all()?;
         Subject::Terminating(cluster.searched_namespace().to_owned())

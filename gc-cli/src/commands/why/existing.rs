@@ -21,6 +21,15 @@ pub(super) struct Predecessors<'a> {
     pub(super) entries: &'a [Option<Record>],
 }
 
+impl<'a> Predecessors<'a> {
+    /// The predecessor of the selected `object` at `index`.
+    pub(super) fn of(&self, cluster: &ClusterView, index: usize, object: &Selected) -> Option<Gone<'a>> {
+        let past = self.past.filter(|_| !object.meta.being_deleted);
+        let entry = self.entries.get(index).and_then(Option::as_ref);
+        Gone::new(cluster, past.and_then(|it| it.newest(&object.target)), entry, None)
+    }
+}
+
 /// Objects whose answers differ only in their own names and in ages.
 struct Answer<'a> {
     diagnosis: &'a Diagnosis,
@@ -45,10 +54,8 @@ pub(super) fn print_existing(
     }
     let mut answers: Vec<Answer<'_>> = Vec::new();
     let mut index_by_text: BTreeMap<String, usize> = BTreeMap::new();
-    for ((diagnosis, object), entry) in diagnoses.iter().zip(selected).zip(predecessors.entries) {
-        let past = predecessors.past.filter(|_| !object.meta.being_deleted);
-        let predecessor =
-            Gone::new(cluster, past.and_then(|it| it.newest(&object.target)), entry.as_ref(), None);
+    for (position, (diagnosis, object)) in diagnoses.iter().zip(selected).enumerate() {
+        let predecessor = predecessors.of(cluster, position, object);
         // What is said about a predecessor, or about old disks, holds for only one object.
         let index = if predecessor.is_some() || undo::can_have_old_disks(&object.target) {
             answers.len()
@@ -78,10 +85,20 @@ impl Answer<'_> {
                 &format!("The same holds for {count}, apart from name and age: {}", out.style.list(&names)),
             );
         }
-        let offers_undo = self.predecessor.as_ref().is_some_and(|gone| gone.write_as_earlier(cluster, out));
-        if !offers_undo {
-            undo::name_old_disks(cluster, &self.object.target, out);
-        }
+        print_predecessor(cluster, self.object, self.predecessor.as_ref(), out);
+    }
+}
+
+/// Says what has become of an earlier object with the name of `object`, or else of its old disks.
+pub(super) fn print_predecessor(
+    cluster: &ClusterView,
+    object: &Selected,
+    predecessor: Option<&Gone<'_>>,
+    out: &mut Report<'_>,
+) {
+    let offers_undo = predecessor.is_some_and(|gone| gone.write_as_earlier(cluster, out));
+    if !offers_undo {
+        undo::name_old_disks(cluster, &object.target, out);
     }
 }
 

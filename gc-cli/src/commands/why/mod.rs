@@ -17,7 +17,7 @@ use gc_print::Command;
 use gc_why::{Answer, Diagnosis, Facts, Question, Subject};
 use serde_json::json;
 
-use self::existing::{Predecessors, print_existing};
+use self::existing::{Predecessors, print_existing, print_predecessor};
 use self::gone::Gone;
 use self::journal::Deleted;
 use self::past::Past;
@@ -96,6 +96,14 @@ pub(crate) fn why(
     let subjects: Vec<Subject> = subjects.into_iter().chain(gone).collect();
     let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &subjects, out)?;
     let (found, gone) = diagnoses.split_at(diagnoses.len() - missing.len());
+    // The search of the past takes seconds. For one object, it only adds to the end of the answer.
+    let only = if let ([object], [diagnosis]) = (&selected[..], &diagnoses[..]) {
+        print(diagnosis, out.style.for_diagnosis(), out);
+        out.print_early(cluster)?;
+        Some(object)
+    } else {
+        None
+    };
     let recent = Vec::from_iter(selected.iter().filter(|object| is_recent(cluster, object)));
     let missing_targets = missing.iter().map(|(target, _)| target);
     let targets = Vec::from_iter(missing_targets.clone().chain(recent.iter().map(|it| &it.target)));
@@ -110,7 +118,11 @@ pub(crate) fn why(
             .then(|| journal::earlier_deletion(cluster, connection, &object.target, &object.meta.uid))
             .flatten()
     }));
-    print_existing(cluster, found, &selected, &Predecessors { past: past.as_ref(), entries: &earlier }, out);
+    let predecessors = Predecessors { past: past.as_ref(), entries: &earlier };
+    match only {
+        Some(object) => print_predecessor(cluster, object, predecessors.of(cluster, 0, object).as_ref(), out),
+        None => print_existing(cluster, found, &selected, &predecessors, out),
+    }
     undo::offer_last(cluster, &selected, out);
     advise_freeing(found, out);
     for ((target, error), diagnosis) in missing.into_iter().zip(gone) {

@@ -18,13 +18,13 @@ use self::finalizers::Exposed;
 use self::print::{Row, State, name_of};
 pub(super) use self::read::cannot_keep;
 use super::Flags;
+use crate::cluster::objects::read_objects;
 use crate::cluster::{Cluster, ClusterView, send_in_parallel};
 use crate::commands::preview::Survey;
 use crate::driver::Sender;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::digest;
-use crate::save::read_objects;
 use crate::volumes::{PatchError, patch_volume};
 
 /// How often the volumes are read again if one has changed before its patch.
