@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::bench::load::{CONNECTIONS, Loader, remaining};
 use crate::bench::testbed::NO_AUDIT;
-use crate::bench::{median, preview, undo, undo_race, undo_secret};
+use crate::bench::{beside_kubectl, median, preview, undo, undo_race, undo_secret};
 use crate::support::cargo::build_release_cli;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Result, ensure};
@@ -48,6 +48,9 @@ pub struct Flags {
     /// Instead, measure how soon `undo` has retained the volumes of 30 and 300 namespaces, over such a link
     #[arg(long, conflicts_with_all = ["beside", "undo_secret"])]
     undo_race: bool,
+    /// Instead, measure each command of the plugin beside kubectl, at two sizes or over such a link
+    #[arg(long, conflicts_with_all = ["beside", "undo_secret", "undo_race"])]
+    commands: bool,
     /// Use this kubectl-gc instead of building one in release mode
     #[arg(long, value_name = "FILE")]
     cli: Option<PathBuf>,
@@ -59,6 +62,9 @@ pub fn run(flags: &Flags) -> Result<bool> {
     let binaries =
         rig::binaries_of(&Default::default(), &[Program::Kubectl, Program::KubeControllerManager])?;
     let (kubectl, dir) = (binaries.path(Program::Kubectl), RunDir::new("gc-bench-delete")?);
+    if flags.commands {
+        return beside_kubectl::run(binaries, &cli, &dir);
+    }
     if flags.undo_secret {
         return undo_secret::run(binaries, &cli, &dir, flags.rounds);
     }

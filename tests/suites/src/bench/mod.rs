@@ -10,6 +10,7 @@
 //! The load generator, the servers and the collector share the machine. Therefore the API server's maximum deletion
 //! rate is measured too: no collector can be faster than plain DELETE requests over the same number of connections.
 
+mod beside_kubectl;
 mod cascade;
 pub mod delete;
 mod instances;

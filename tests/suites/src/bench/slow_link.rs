@@ -14,12 +14,21 @@ use crate::support::threads::{self, lock};
 /// The size of the pieces in which connections take turns.
 const PIECE_BYTES: usize = 4 << 10;
 
+/// What has passed through a link.
+#[derive(Default)]
+pub struct Traffic {
+    pub connections: AtomicUsize,
+    /// In both directions, with the overhead of TLS.
+    pub bytes: AtomicUsize,
+}
+
 /// A link whose bandwidth is shared by all connections and both directions.
 struct Link {
     bits_per_second: f64,
     round_trip: Duration,
     /// When the last accepted piece will have been sent.
     busy_until: Mutex<Instant>,
+    traffic: Arc<Traffic>,
 }
 
 /// Starts a proxy for `upstream` that runs until the process ends, and returns its address.
@@ -27,16 +36,16 @@ pub fn start(upstream: SocketAddr, bits_per_second: f64, round_trip: Duration) -
     start_counting(upstream, bits_per_second, round_trip, Arc::default())
 }
 
-/// Like [`start`], and counts the connections.
+/// Like [`start`], and counts the traffic.
 pub fn start_counting(
     upstream: SocketAddr,
     bits_per_second: f64,
     round_trip: Duration,
-    connections: Arc<AtomicUsize>,
+    traffic: Arc<Traffic>,
 ) -> Result<SocketAddr> {
-    let link = Link { bits_per_second, round_trip, busy_until: Mutex::new(Instant::now()) };
+    let link = Link { bits_per_second, round_trip, busy_until: Mutex::new(Instant::now()), traffic };
     net::serve("slow-link", move |client| {
-        connections.fetch_add(1, Ordering::Relaxed);
+        link.traffic.connections.fetch_add(1, Ordering::Relaxed);
         // The TCP handshake takes one round trip.
         thread::sleep(round_trip);
         let server = TcpStream::connect(upstream)?;
@@ -61,6 +70,7 @@ impl Link {
             let mut piece = [0; PIECE_BYTES];
             loop {
                 let count = from.read(&mut piece)?;
+                self.traffic.bytes.fetch_add(count, Ordering::Relaxed);
                 let (begins, ends) = self.reserve(count, Instant::now());
                 if count == 0 || sender.send((ends + self.round_trip / 2, piece[..count].to_vec())).is_err() {
                     drop(sender);
@@ -93,7 +103,12 @@ mod tests {
     fn connections_share_the_bandwidth() {
         let now = Instant::now();
         let at = |seconds| now + Duration::from_secs(seconds);
-        let link = Link { bits_per_second: 2e6, round_trip: Duration::ZERO, busy_until: Mutex::new(now) };
+        let link = Link {
+            bits_per_second: 2e6,
+            round_trip: Duration::ZERO,
+            busy_until: Mutex::new(now),
+            traffic: Arc::default(),
+        };
         assert_eq!(link.reserve(250_000, now), (now, at(1)));
         assert_eq!(link.reserve(500_000, now), (at(1), at(3)));
         // Idle time is not saved up.

@@ -3,14 +3,14 @@
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use gc_client::Propagation;
 use serde_json::json;
 
 use crate::bench::load::Loader;
-use crate::bench::slow_link;
+use crate::bench::slow_link::{self, Traffic};
 use crate::bench::undo::{DEFINITIONS, custom_kind};
 use crate::support::compaction::compact;
 use crate::support::dirs::RunDir;
@@ -29,7 +29,7 @@ const BITS_PER_SECOND: f64 = 1e8;
 /// Afterwards, the set-up is outside of the minute in which `undo` looks for other deletions.
 const QUIET: Duration = Duration::from_secs(80);
 /// One line for each request.
-const AUDIT: &str = r#"{"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{"level": "Metadata"}],
+pub const AUDIT: &str = r#"{"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{"level": "Metadata"}],
     "omitStages": ["ResponseStarted", "ResponseComplete"]}"#;
 
 /// Prints each round. Returns whether all meet the goals.
@@ -75,8 +75,8 @@ fn measure(rig: &Rig, cli: &Path, dir: &RunDir, namespace: &str) -> Result<bool>
     let dependent = custom_kind(1).path(namespace, "dependent");
     eventually("the dependent is gone", QUIET, || api.is_gone(&dependent))?;
 
-    let connections = Arc::new(AtomicUsize::new(0));
-    let link = slow_link::start_counting(rig.address(), BITS_PER_SECOND, ROUND_TRIP, connections.clone())?;
+    let traffic = Arc::new(Traffic::default());
+    let link = slow_link::start_counting(rig.address(), BITS_PER_SECOND, ROUND_TRIP, traffic.clone())?;
     let slow = dir.file(&format!("{namespace}.kubeconfig"));
     kubeconfig::redirect(&rig.admin_kubeconfig(), &slow, link)?;
     let file = dir.file(&format!("{namespace}.yaml"));
@@ -103,14 +103,15 @@ fn measure(rig: &Rig, cli: &Path, dir: &RunDir, namespace: &str) -> Result<bool>
     })?;
     let saved = saved.unwrap_or(whole);
     let requests = count_requests(rig)? - earlier_requests;
-    let connections = connections.load(Ordering::Relaxed);
+    let connections = traffic.connections.load(Ordering::Relaxed);
     println!(
         "saved after {saved:.2?}, done after {whole:.2?}, {requests} requests, {connections} connections"
     );
     Ok(saved <= GOAL_SAVED && requests <= GOAL_REQUESTS && connections <= GOAL_CONNECTIONS)
 }
 
-fn count_requests(rig: &Rig) -> Result<usize> {
+/// The requests of kubectl and the plugin so far.
+pub fn count_requests(rig: &Rig) -> Result<usize> {
     let log = std::fs::read_to_string(rig.audit_log()).doing(|| "cannot read the audit log".into())?;
-    Ok(log.matches(r#""userAgent":"kubectl-gc/"#).count())
+    Ok(log.matches(r#""userAgent":"kubectl"#).count())
 }
