@@ -4,7 +4,7 @@ use std::io::{self, BufReader, Read};
 
 use expect_test::{Expect, expect};
 use gc_tests::http::Front;
-use gc_tests::sim::{Method, Request, Timestamp};
+use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
 use serde_json::json;
 
 use crate::world::{check, check_with, run, run_with, start};
@@ -375,6 +375,26 @@ impl Read for RacingInput<'_> {
         self.0.with(|server| server.handle(Timestamp::now(), &request));
         (&b"y\n"[..]).read(buffer)
     }
+}
+
+/// Terminal input after which the answer to each patch of `cm/a` is lost.
+struct CuttingInput<'a>(&'a Front);
+
+impl Read for CuttingInput<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let rule = FaultRule::new("*/configmaps/a", Effect::CutAfter).for_method(Method::Patch);
+        self.0.with(|server| server.faults.push(rule));
+        (&b"y\n"[..]).read(buffer)
+    }
+}
+
+#[test]
+fn x6_patch_without_an_answer_may_have_been_made() {
+    let (front, _) = start("cm/a @shop finalizers=[x.io/y]\ncm/b @shop finalizers=[x.io/y]");
+    let input = &mut BufReader::new(CuttingInput(&front));
+    let output = run_with(&front, "release cm a b --finalizer x.io/y", Some(input)).0;
+    assert!(output.contains("configmap/a may have been changed"), "{output}");
+    assert!(output.contains("at least 1 of 2 changes were made"), "{output}");
 }
 
 #[test]

@@ -215,6 +215,19 @@ fn r14_page_warns_without_reading_the_past() {
 }
 
 #[test]
+fn r14_retained_disk_of_an_unknown_driver_is_in_doubt() {
+    let (front, _) = start(
+        r#"pvc/data @shop finalizers=[example.com/hold] deleting
+        volume pv/disk shop/data Retain
+        patch pv/disk {"metadata":{"annotations":{"pv.kubernetes.io/provisioned-by":"csi.example.com"}},"spec":{"csi":{"driver":"csi.example.com","volumeHandle":"shop/data"}}}"#,
+    );
+    let mut plugin = Plugin::new(&front);
+    let page: Value = serde_json::from_str(&get(&plugin.start_ui(), "/ui/deleted")).unwrap();
+    let item = &page["volumes"]["items"][0];
+    assert_eq!(json!([item["isDoomed"], item["hasRetain"], item["isRetained"]]), json!([false, true, false]));
+}
+
+#[test]
 fn r14_commands_name_only_what_was_asked() {
     let (front, _) = start(
         "cm/first @shop finalizers=[example.com/hold] deleting

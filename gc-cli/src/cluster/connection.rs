@@ -116,9 +116,13 @@ impl Connection {
         self.namespace.take_if(|namespace| namespace.is_empty() || self.all_namespaces);
     }
 
-    /// The same, as if `--context` had been given.
-    pub(crate) fn in_context(&self, context: &str) -> Connection {
-        Connection { context: Some(context.into()), ..self.clone() }
+    /// The same, for commands that are pasted into another terminal: it has another directory, and maybe another
+    /// `$KUBECONFIG` whose contexts have the same names. No flag can name several files, so these are left out.
+    pub(crate) fn pinned(&self, context: &str) -> Connection {
+        let of_environment = std::env::var_os("KUBECONFIG").map(PathBuf::from).filter(|it| it.is_file());
+        let given = self.kubeconfig.clone().filter(|it| !it.as_os_str().is_empty());
+        let kubeconfig = given.or(of_environment).map(|file| std::path::absolute(&file).unwrap_or(file));
+        Connection { kubeconfig, context: Some(context.into()), ..self.clone() }
     }
 
     /// Finds the server and the credentials that kubectl would use.

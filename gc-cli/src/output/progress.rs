@@ -125,7 +125,7 @@ impl Line {
         let requests = self.count_requests();
         let has_text = self.text_at.is_some_and(|at| at.elapsed() < TEXT_AGE_MAX);
         if self.is_due() && !has_text && self.requests_at_output < requests {
-            self.draw(&format!("Working for {} s, {requests} requests", self.started.elapsed().as_secs()));
+            self.draw(&format!("Working for {} s; requests: {requests}", self.started.elapsed().as_secs()));
         }
     }
 

@@ -265,6 +265,7 @@ fn apply<'p>(
     out: &mut Report<'_>,
 ) -> Vec<&'p Plan> {
     let mut applied = Vec::new();
+    let mut has_lost_answer = false;
     for batch in plans.chunks(SMALL_REQUESTS_MAX) {
         let checks = check_again(cluster, planner, batch, out.style);
         let valid = batch.iter().zip(&checks).map(|(planned, check)| check.is_ok().then_some(planned));
@@ -273,6 +274,13 @@ fn apply<'p>(
         });
         let mut goes_on = true;
         for (((target, plan), check), reply) in batch.iter().zip(checks).zip(replies) {
+            if matches!(reply, Err(Error::Transport { .. } | Error::Decode { .. })) {
+                has_lost_answer = true;
+                out.warn(format!(
+                    "{} may have been changed; its answer was lost",
+                    cluster.target_name(target)
+                ));
+            }
             match check.and(reply.map_err(|error| describe_refusal(cluster, target, error, out.style))) {
                 Ok(()) => {
                     applied.push(plan);
@@ -295,7 +303,12 @@ fn apply<'p>(
         }
     }
     if 1 < plans.len() && applied.len() < plans.len() {
-        out.fail(Failure::refused(format!("{} of {} changes were made", applied.len(), plans.len())));
+        let at_least = if has_lost_answer { "at least " } else { "" };
+        out.fail(Failure::refused(format!(
+            "{at_least}{} of {} changes were made",
+            applied.len(),
+            plans.len()
+        )));
     }
     applied
 }

@@ -58,7 +58,7 @@ pub(crate) fn ui(
     let config = connection.config()?;
     let context = config.context().to_owned();
     // The user can change the current context while the page is open, so its reads and commands name this one.
-    let connection = &connection.in_context(&context);
+    let connection = &connection.pinned(&context);
     let renderer = connection.select_cluster(Renderer::new(out.style.program()));
     let style = Style { renderer, ..out.style.clone() };
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, args.port)).map_err(|error| {

@@ -11,7 +11,7 @@ use super::teams;
 use super::ui::Ui;
 use crate::directory::Directory;
 
-const FIX: &str = "kubectl scale deployment.apps/keda-operator -n keda --replicas=1 --context=play";
+const FIX: &str = "kubectl scale deployment.apps/keda-operator -n keda --replicas=1";
 const ROWS_FIT_A_LAPTOP: &str =
     "document.querySelector('.causes').getBoundingClientRect().bottom + scrollY <= 768";
 const FITS: &str = "document.documentElement.scrollWidth <= document.documentElement.clientWidth";
@@ -33,7 +33,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     tab.wait_until("all rows fit one screen", ROWS_FIT_A_LAPTOP)?;
     tab.wait_until("the page names no gc-daemon", "!document.body.innerText.includes('gc-daemon')")?;
 
-    copy_with_keyboard(&mut tab)?;
+    copy_with_keyboard(&mut tab, &format!("{FIX} {}", Ui::cluster_flags(directory.path(), "play")))?;
     tab.screenshot("causes")?;
     ask_about_object(&mut tab)?;
     filter(&mut tab)?;
@@ -46,15 +46,15 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     tab.wait_for_count(".cause", 8)
 }
 
-fn copy_with_keyboard(tab: &mut Tab) -> Result<(), Box<dyn Error>> {
+fn copy_with_keyboard(tab: &mut Tab, command: &str) -> Result<(), Box<dyn Error>> {
     tab.focus("at-stake")?;
     tab.press("Tab")?;
     tab.press("Enter")?;
-    tab.wait_for("waiting", FIX)?;
+    tab.wait_for("waiting", command)?;
     tab.wait_until("the release is folded", RISKS_ARE_FOLDED)?;
     tab.press("Tab")?;
     tab.press("Enter")?;
-    tab.wait_for_clipboard(FIX)
+    tab.wait_for_clipboard(command)
 }
 
 fn ask_about_object(tab: &mut Tab) -> Result<(), Box<dyn Error>> {

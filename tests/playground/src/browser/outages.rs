@@ -30,7 +30,13 @@ pub fn of_api_server() -> Result<(), Box<dyn Error>> {
     let directory = Directory::new("play-api-server")?;
     let (_ui, url) = Ui::start_with(&server.url(), directory.path(), &["--context=prod"])?;
     let mut tab = Tab::open(directory.path(), &url)?;
-    tab.wait_for("savable", "kubectl gc undo persistentvolumeclaim/orders -n shop --context=prod")?;
+    tab.wait_for(
+        "savable",
+        &format!(
+            "kubectl gc undo persistentvolumeclaim/orders -n shop {}",
+            Ui::cluster_flags(directory.path(), "prod")
+        ),
+    )?;
     tab.wait_for("savable", "Will be destroyed")?;
     tab.wait_for("waiting", "At stake")?;
     tab.wait_until("all commands name the context", COMMANDS_NAME_PROD)?;
@@ -110,7 +116,7 @@ pub fn of_port_forward() -> Result<(), Box<dyn Error>> {
     drop(ui);
     tab.wait_for("verdict", "has ended")?;
     tab.wait_for("verdict", "1 deletion is held")?;
-    tab.wait_for("remedy", "kubectl gc ui --context=prod")?;
+    tab.wait_for("remedy", &format!("kubectl gc ui {}", Ui::cluster_flags(directory.path(), "prod")))?;
     tab.wait_for_absence("Failed to fetch")?;
     tab.screenshot("ended")
 }

@@ -18,6 +18,11 @@ impl Ui {
         Ui::start_with(server, directory, &[])
     }
 
+    /// The flags by which each command on the page names its cluster.
+    pub fn cluster_flags(directory: &Path, context: &str) -> String {
+        format!("--kubeconfig={} --context={context}", directory.join("kubeconfig").display())
+    }
+
     /// The current context is `play`, and there is also `prod`. A program in `directory` replaces that on the PATH.
     pub fn start_with(
         server: &str,

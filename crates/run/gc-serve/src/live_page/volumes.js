@@ -38,7 +38,7 @@ function addDisks(all, disks, readAt, isCut) {
     }
     // The journal counts the disks that it does not name.
     if (known.length > 0 || isCut) continue;
-    all.items.push({ ...disk, isRetained: false, readAt });
+    all.items.push({ ...disk, isRetained: false, hasRetain: false, readAt });
     all.counts[disk.fate] = (all.counts[disk.fate] ?? 0) + 1;
   }
 }
@@ -56,7 +56,7 @@ export function withEarlier({ volumes: { counts = {}, items = [], isUnread } = {
 
 /// Whether a disk that was to be destroyed in the `earlier` items is now retained.
 export const hasKeptDisk = (earlier, items) =>
-  items.some((item) => item.isRetained && earlier.some((old) => old.isDoomed && isSameDisk(old, item)));
+  items.some((item) => item.hasRetain && earlier.some((old) => old.isDoomed && isSameDisk(old, item)));
 
 /// The parts of the first line that concern data, and whether a user should act now.
 export function judgeVolumes({ counts = {}, items = [] } = {}) {
@@ -86,7 +86,7 @@ export function judgeVolumes({ counts = {}, items = [] } = {}) {
   return { parts: parts.filter((part) => part), isUrgent };
 }
 
-function row({ time: since, fate, claim, volume, cause, keptUntil, isDoomed, isRetained, readAt }) {
+function row({ time: since, fate, claim, volume, cause, keptUntil, isDoomed, isRetained, hasRetain, readAt }) {
   const name = !claim ? `Volume ${volume.name}` : `${volume ? "Volume of" : "Claim"} ${path(claim)}`;
   const existing = !GONE.includes(fate) && (OF_CLAIMS.includes(fate) ? claim : volume);
   // No claim can come back into a deleted namespace.
@@ -95,10 +95,12 @@ function row({ time: since, fate, claim, volume, cause, keptUntil, isDoomed, isR
     time(since),
     cause && `with ${title(cause)}`,
     keptUntil && `kept until ${time(keptUntil)}`,
-    isRetained && "its volume has the policy Retain",
+    hasRetain && "its volume has the policy Retain",
+    hasRetain && !isRetained && "its command says why that may not be enough",
     readAt && existing && `as of ${time(readAt)}`,
   ];
   const badge = isRetained ? html("span", { class: "badge Kept" }, "Disk is kept") :
+    hasRetain ? html("span", { class: "badge Unknown" }, "Retained, but in doubt") :
     isDoomed && OF_CLAIMS.includes(fate) ? html("span", { class: "badge Stuck" }, "Will be destroyed") : "";
   return html("li", { title: volume?.name ?? "" },
     html("div", {},

@@ -40,6 +40,7 @@ pub(super) fn present_state(
         if let Some(volume) = item.volume.as_ref().and_then(|volume| by_name.get(&*volume.name)) {
             fields["isDoomed"] = is_doomed(item, volume).into();
             fields["isRetained"] = is_retained(item, volume, &expiring).into();
+            fields["hasRetain"] = (loses_claim(item, volume) && volume.policy == Reclaim::Retain).into();
         }
     }
     let has_outlived = |fate: Fate| matches!(fate, Fate::VolumeRemains | Fate::VolumeReclaiming);
