@@ -106,7 +106,7 @@ impl Shell {
         }
         let is_hopeless = self.with(|world, _| {
             world.check.has_unfinished_run = true;
-            world.setup.snapshots == Snapshots::Failing
+            world.setup.snapshots == Snapshots::Failing || world.has_snapshot_without_disk
         });
         if self.had_error {
             return Some(output);

@@ -72,6 +72,7 @@ impl World {
         let reads =
             self.reads.iter().find(|(path, _)| path.ends_with(snapshot.name())).map_or(0, |(_, it)| *it);
         let fails = self.setup.snapshots == Snapshots::Failing && !self.has_driver_recovered;
+        self.has_snapshot_without_disk |= !self.disks.contains_key(disk);
         if is_foreign || fails || !self.disks.contains_key(disk) {
             let status = json!({"error": {"message": "the driver has failed"}});
             CONTENT.set_status(server, &name, &status);

@@ -49,6 +49,8 @@ pub struct World {
     /// How often the running command has read each path.
     pub reads: BTreeMap<String, usize>,
     pub has_driver_recovered: bool,
+    /// Whether a snapshot was asked for whose disk is lost. It fails at each try.
+    pub has_snapshot_without_disk: bool,
     /// While the next command waits, a manifest replaces this content, which gets the policy Delete again.
     pub reapplied_content: Option<String>,
     /// The disk of each replica before the accident.
@@ -86,6 +88,7 @@ impl World {
             retained_by_hand: BTreeSet::new(),
             reads: BTreeMap::new(),
             has_driver_recovered: false,
+            has_snapshot_without_disk: false,
             reapplied_content: None,
             originals: Vec::new(),
             first_rows: BTreeMap::new(),
