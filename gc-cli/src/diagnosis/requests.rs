@@ -71,7 +71,8 @@ fn question_for(cluster: &Cluster, id: &ObjectId) -> Option<Question> {
 
 /// Answers those questions about single objects for which a list costs less.
 fn objects_from_lists(cluster: &Cluster, open: &BTreeSet<Question>) -> BTreeMap<Question, Answer> {
-    let (mut questions, mut targets) = (Vec::new(), Vec::new());
+    let mut questions = Vec::new();
+    let mut targets = Vec::new();
     for question in open {
         if let Question::Get { resource, namespace, name } = question
             && let Some(resource) = cluster.resource_named(resource)

@@ -258,7 +258,8 @@ impl Tracker {
 /// Reads the metadata of all objects, and the content of only those that have changed.
 fn read_changes(cluster: &Cluster, tracked: &[&Tracked]) -> Vec<Result<Seen, Error>> {
     let targets = Vec::from_iter(tracked.iter().map(|it| it.target.clone()));
-    let (mut seen, mut changed) = (Vec::new(), Vec::new());
+    let mut seen = Vec::new();
+    let mut changed = Vec::new();
     for (known, read) in tracked.iter().zip(read_metadata(&cluster.client, &targets)) {
         let intact = read.map(|meta| meta.filter(|it| Uid::new(&it.uid) == known.uid && !it.being_deleted));
         if matches!(&intact, Ok(Some(meta)) if meta.resource_version != known.resource_version) {

@@ -1,4 +1,4 @@
-//! Reads the two forms in recordings that had JSON inside of a text, up to commit 4a564087.
+//! Converts two entries of recordings from 4a564087 and before, which store JSON inside a string.
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
@@ -20,7 +20,7 @@ pub(super) fn read_entry<'de, D: Deserializer<'de>>(deserializer: D) -> Result<E
     entry.map_err(D::Error::custom)
 }
 
-/// The text comes from an annotation, so a user can also have written the prefix.
+/// Releases come from an annotation, in which a user can write anything. So invalid JSON after the prefix is no error.
 fn read_releases(text: String) -> Entry {
     match text.strip_prefix(ORPHAN_RECORD_PREFIX).map(serde_json::from_str) {
         Some(Ok(event)) => Entry::OrphanRecord(event),

@@ -62,7 +62,8 @@ impl Restore {
         let waiting = chain.written.iter().flat_map(|index| &chain.needed_by[*index]);
         let affected = BTreeSet::from_iter(waiting.chain(&chain.written).copied());
         let view = View::calm(&self.archive, &self.order, &self.live, &self.options, chain.skips);
-        let (mut writes, mut sent) = (Vec::new(), Vec::new());
+        let mut writes = Vec::new();
+        let mut sent = Vec::new();
         for index in affected {
             let decision = decide(&view, index, &self.histories[index]);
             let is_held = decision.wait.is_some() || decision.delay.is_some();

@@ -17,8 +17,8 @@ use crate::pages::Pages;
 const DISKS_MAX: usize = 20;
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// `volumes` as they are now, with `isDoomed`, `isRetained` and `keptUntil`, and with those in the trash whose
-/// namespaces are wanted. `None` if volumes cannot be listed.
+/// `volumes` as they are now, with `isDoomed`, `hasRetain`, `isRetained` and `keptUntil`, and with those in the trash
+/// whose namespaces are wanted. `None` if volumes cannot be listed.
 pub(super) fn present_state(
     mut volumes: Volumes,
     client: &Client,
