@@ -10,7 +10,7 @@ use gc_print::Command;
 use gc_restore::Key;
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -33,9 +33,9 @@ impl Syncs {
         named: &BTreeSet<Reference>,
         applications: &BTreeSet<&Key>,
     ) -> Syncs {
-        let live = Vec::from_iter(
-            applications.iter().filter_map(|key| find(cluster, &key.reference()).ok()).flatten(),
-        );
+        let found =
+            map_in_parallel(applications.iter().collect(), |key| find(cluster, &key.reference()).ok());
+        let live = Vec::from_iter(found.into_iter().flatten().flatten());
         let mut open = Vec::from_iter(named.iter().cloned().chain(live.iter().flat_map(deployers_of)));
         let mut seen = BTreeSet::new();
         let mut syncs = Vec::new();

@@ -10,18 +10,27 @@ use crate::storage::{CLAIMS, Site, patch, path, text};
 const WIDGET: &str = "/apis/example.com/v1/namespaces/shop/widgets/db";
 const SNAPSHOTS: &str = "/apis/snapshot.storage.k8s.io/v1/namespaces/shop/volumesnapshots";
 
-/// A database that was deleted with `--keep-volumes`.
-fn deleted_database() -> Site {
+fn database_with_disks(claims: &[String]) -> Site {
     let site = Site::new(
         r#"define Widget widgets.example.com
         define VolumeSnapshot volumesnapshots.snapshot.storage.k8s.io
         define VolumeSnapshotClass volumesnapshotclasses.snapshot.storage.k8s.io cluster
         post /apis/snapshot.storage.k8s.io/v1/volumesnapshotclasses {"apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshotClass", "metadata": {"name": "copies"}, "driver": "disks.example"}
-        post /apis/example.com/v1/namespaces/shop/widgets {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "db"}}
-        disk shop/data Delete
-        patch pv/disk-data {"spec": {"csi": {"driver": "disks.example", "volumeHandle": "disk-data"}}}
-        label persistentvolumeclaim/data @shop example.com/cluster=db"#,
+        post /apis/example.com/v1/namespaces/shop/widgets {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "db"}}"#,
     );
+    for claim in claims {
+        let csi =
+            json!({"spec": {"csi": {"driver": "disks.example", "volumeHandle": format!("disk-{claim}")}}});
+        site.apply(&format!("disk shop/{claim} Delete"));
+        site.apply(&format!("patch pv/disk-{claim} {csi}"));
+        site.apply(&format!("label persistentvolumeclaim/{claim} @shop example.com/cluster=db"));
+    }
+    site
+}
+
+/// A database that was deleted with `--keep-volumes`.
+fn deleted_database() -> Site {
+    let site = database_with_disks(&["data".into()]);
     site.front.with(|server| set_condition(server, "BackupRestored"));
     let output = site.run("delete widget/db pvc/data --keep-volumes --yes --save DIR");
     assert_eq!(site.volumes(), "disk-data Retain Released", "{output}");
@@ -34,6 +43,17 @@ fn set_condition(server: &mut ApiServer, name: &str) {
         &format!("{WIDGET}/status"),
         &json!({"status": {"conditions": [{"type": name, "status": "True"}]}}),
     );
+}
+
+/// Binds each claim, and gives each snapshot this status.
+fn set_statuses(server: &mut ApiServer, status: &Value) {
+    for claim in server.objects(CLAIMS) {
+        patch(server, &format!("{}/status", path(CLAIMS, &claim)), &json!({"status": {"phase": "Bound"}}));
+    }
+    for snapshot in server.objects("volumesnapshots.snapshot.storage.k8s.io") {
+        let at = format!("{SNAPSHOTS}/{}/status", text(&snapshot["metadata"]["name"]));
+        patch(server, &at, &json!({"status": status}));
+    }
 }
 
 /// The number of rows on the disk and in its snapshot.
@@ -50,16 +70,8 @@ fn restore_beside_snapshots(flags: &str, status: &Value) -> (String, Rows) {
         if server.object("widgets.example.com", "shop", "db").is_some() {
             rows.disk = 10;
         }
-        for claim in server.objects(CLAIMS) {
-            patch(
-                server,
-                &format!("{}/status", path(CLAIMS, &claim)),
-                &json!({"status": {"phase": "Bound"}}),
-            );
-        }
-        for snapshot in server.objects("volumesnapshots.snapshot.storage.k8s.io") {
-            let at = format!("{SNAPSHOTS}/{}/status", text(&snapshot["metadata"]["name"]));
-            patch(server, &at, &json!({"status": status}));
+        set_statuses(server, status);
+        if !server.objects("volumesnapshots.snapshot.storage.k8s.io").is_empty() {
             rows.snapshot = rows.snapshot.or(Some(rows.disk));
         }
     });
@@ -106,4 +118,24 @@ fn x10_lost_condition_returns_or_gets_a_warning() {
         assert_eq!(output.contains("has removed BackupRestored"), !holds, "{output}");
         assert!(overwrites - left.into_inner().unwrap() <= 4);
     }
+}
+
+#[test]
+fn x10_many_disks_share_their_lists() {
+    let [few, many] = [2, 12].map(|count| {
+        let site = database_with_disks(&Vec::from_iter((0..count).map(|number| format!("data{number}"))));
+        let output = site.run("delete widgets,pvc --all --keep-volumes --yes --save DIR");
+        assert_eq!(site.volumes().matches("Retain Released").count(), count, "{output}");
+        site.front.with(|server| server.forget_requests());
+        let output = site.run_beside("restore -f DIR --yes --timeout 3s", |server| {
+            set_statuses(server, &json!({"error": {"message": "quota exceeded"}}));
+        });
+        site.front.with(|server| {
+            assert_eq!(server.objects("volumesnapshots.snapshot.storage.k8s.io").len(), count, "{output}");
+            let lists = |part| server.requests().filter(|it| it.target.contains(part)).count();
+            [lists("/shop/volumesnapshots?limit"), lists("/shop/pods?limit")]
+        })
+    });
+    // Claims that are bound in different rounds take a list for each round.
+    assert!(few.iter().zip(many).all(|(few, many)| many <= few + 3), "{few:?} {many:?}");
 }

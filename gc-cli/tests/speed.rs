@@ -5,8 +5,9 @@ use std::io::{self, Write};
 
 use gc_tests::http::Front;
 use gc_tests::sim::{Method, Request, Timestamp};
+use serde_json::json;
 
-use crate::world::{kubeconfig, run, start};
+use crate::world::{apply, kubeconfig, run, start};
 
 const OBJECTS_PER_KIND: u32 = 500;
 
@@ -152,4 +153,56 @@ fn delete_saves_few_objects_without_a_list() {
     assert!(output.ends_with("exit status 0\n"), "{output}");
     // A list of whole objects would bring the content of the others too.
     assert_eq!([reads(&front, "/secrets/small"), reads(&front, "/secrets/large")], [20, 0]);
+}
+
+#[test]
+fn x1_why_reads_once_for_many_mounted_claims() {
+    let claim = "pvc/data{} @shop finalizers=[kubernetes.io/pvc-protection] deleting
+        volume pv/disk{} shop/data{}
+        uses pod/db{} @shop data{}"
+        .replace("        ", "");
+    for command in ["why pvc --all -o wide", "stuck -n shop -o wide"] {
+        let counts = [2, 40].map(|count| {
+            let front = start_many("", count, &claim);
+            let output = run(&front, command).0;
+            assert!(output.contains(&format!("persistentvolume/disk{}", count - 1)), "{output}");
+            ["/persistentvolumes?", "/shop/pods?", "bindings/gc-daemon-trash"].map(|part| reads(&front, part))
+        });
+        // Many objects can take a list of their metadata, and one of the whole objects, in place of single reads.
+        let [few, many] = counts;
+        assert!(few.iter().zip(many).all(|(few, many)| many <= few + 6), "{command}: {counts:?}");
+    }
+}
+
+#[test]
+fn x1_why_reads_a_shared_namespace_once() {
+    let counts = [2, 30].map(|count| {
+        let owner = "cm/owner{} @shop finalizers=[x.io/y] deleting\nsecret/s{} @shop owners=[cm/owner{}]";
+        let front = start_many("", count, owner);
+        let output = run(&front, "why cm --all").0;
+        assert!(output.contains("with secret/s1: "), "{output}");
+        front.with(|server| server.requests().filter(|it| it.target == "/api/v1/namespaces/shop").count())
+    });
+    assert_eq!(counts[0], counts[1]);
+}
+
+#[test]
+fn undo_leaves_large_members_out_of_later_searches() {
+    let large = json!({"metadata": {"name": "large"}, "data": {"key": "x".repeat(100_000)}});
+    let (front, _) = start(&format!("cm/small @shop\npost /api/v1/namespaces/shop/configmaps {large}"));
+    front.with(|server| {
+        for line in ["lease kube-system/before 0s", "delete cm/small @shop", "delete cm/large @shop"] {
+            apply(server, Timestamp::now(), line);
+        }
+        server.forget_requests();
+    });
+    let directory = tempfile::tempdir().unwrap();
+    let output = run(&front, &format!("undo cm/large --yes --save={}", directory.path().display())).0;
+    assert!(output.contains("not selected: configmap/small"), "{output}");
+    front.with(|server| {
+        assert_eq!(server.object("configmaps", "shop", "large").unwrap()["data"], large["data"]);
+        let watches = server.requests().filter(|it| it.target.contains("/configmaps?watch"));
+        let unnamed = Vec::from_iter(watches.filter(|it| !it.target.contains("name%3Dlarge")));
+        assert!(!unnamed.is_empty() && unnamed.iter().all(|it| it.target.contains("name%21%3Dlarge")));
+    });
 }

@@ -125,6 +125,36 @@ fn x9_request_timeout_ends_reads_and_lists() {
 }
 
 #[test]
+fn x9_plugin_uses_one_connection_for_everything() {
+    let server = Server::plain(|seen| compressed(seen, 0));
+    let client = plugin_client(&server, |_| {});
+    let within = Duration::from_secs(60);
+    client.probe(&Request::get("/api", ""), within).unwrap();
+    client.send(&Request::get("/apis", "")).unwrap();
+    names(&client).unwrap();
+    client.open_watch("/watch", "", within).unwrap().read_to_end(&mut Vec::new()).unwrap();
+    assert_eq!(server.connections(), [0, 0, 0, 0]);
+    let encodings: Vec<String> = server.seen().iter().map(|seen| seen.header("accept-encoding")).collect();
+    assert_eq!(encodings, ["gzip", "gzip", "gzip", ""]);
+}
+
+#[test]
+fn x9_unanswered_request_counts_as_begun() {
+    let server = Server::plain(|_| Reply::Hang(Vec::new()));
+    let client = plugin_client(&server, |_| {});
+    std::thread::scope(|threads| {
+        threads.spawn(|| server_version(&client));
+        while server.seen().is_empty() {
+            std::thread::sleep(Duration::from_millis(5));
+        }
+        let counts = client.request_counts();
+        let seen = (counts.begun(), counts.snapshot().len());
+        client.shut_down();
+        assert_eq!(seen, (1, 0));
+    });
+}
+
+#[test]
 fn r1_socks_proxy_resolves_the_name() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let cluster = format!(

@@ -6,12 +6,13 @@ use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use gc_api::{Kinds, ObjectExt, Reference, ServedBy, Target};
-use gc_client::{ApiResource, Client, Discovery, Error, Options, Request};
+use gc_client::{ApiResource, Client, Discovery, Error, NamedDiscovery, Options, Request};
 use gc_graph::group_of;
 use serde_json::Value;
 
 use super::connection::Connection;
 use super::gaps::{Fault, Gap, Gaps};
+use super::parallel::map_in_parallel;
 use super::types::Types;
 use crate::output::failure::Failure;
 use crate::output::progress::Indicator;
@@ -65,10 +66,8 @@ impl Cluster {
             Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(Failure::of)?;
         progress.count(client.request_counts());
         let of_context = if config.namespace().is_empty() { "default" } else { config.namespace() };
-        let (discovery, types) = Types::discover(&client)?;
-        // Measure the clock skew with the `Date` header of a cheap request.
-        let response = client.send(&Request::get("/version", "application/json"));
-        let server_time_ms = response.ok().and_then(|response| response.server_time_ms());
+        let NamedDiscovery { discovery, names, clock_skew_s, .. } = client.discover_with_names()?;
+        let types = Types::new(&discovery, names);
         Ok(Cluster {
             kinds: Kinds::new(discovery.resources.iter().cloned()),
             discovery,
@@ -81,7 +80,7 @@ impl Cluster {
             namespace: connection.namespace.clone().unwrap_or_else(|| of_context.to_owned()),
             gaps: Gaps::default(),
             servers: Mutex::default(),
-            clock_skew_s: server_time_ms.map_or(0, |time_ms| time_ms / 1_000 - local_time_s()),
+            clock_skew_s: clock_skew_s.unwrap_or(0),
         })
     }
 
@@ -171,18 +170,25 @@ impl Cluster {
     ) -> Result<Vec<Value>, Error> {
         /// With more namespaces than this, one list of the whole cluster is faster.
         const NAMESPACES_MAX: usize = 8;
-        let mut objects = Vec::new();
-        let Some(resource) = self.built_in(group, resource) else { return Ok(objects) };
-        let mut add =
-            |object: Value| objects.extend(Some(object).filter(|it| namespaces.contains(it.namespace())));
+        let Some(resource) = self.built_in(group, resource) else { return Ok(Vec::new()) };
+        let list = |namespace: &str| {
+            let mut objects = Vec::new();
+            self.client.list_objects(resource, namespace, &mut |object| {
+                if namespaces.contains(object.namespace()) {
+                    objects.push(object);
+                }
+            })?;
+            Ok(objects)
+        };
         if NAMESPACES_MAX < namespaces.len() {
-            match self.client.list_objects(resource, "", &mut add) {
+            match list("") {
                 Err(Error::Status(status)) if status.code == 403 => {}
-                listed => return listed.map(|()| objects),
+                listed => return listed,
             }
         }
-        for namespace in namespaces {
-            self.client.list_objects(resource, namespace, &mut add)?;
+        let mut objects = Vec::new();
+        for listed in map_in_parallel(namespaces.iter().map(String::as_str).collect(), list) {
+            objects.extend(listed?);
         }
         Ok(objects)
     }

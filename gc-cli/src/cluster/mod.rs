@@ -22,5 +22,7 @@ pub(crate) mod users;
 
 pub(crate) use self::api::{Cluster, Lookup};
 pub(crate) use self::gaps::{Fault, Gap};
-pub(crate) use self::parallel::{SMALL_REQUESTS_MAX, map_in_parallel, send_in_parallel, send_urgently};
+pub(crate) use self::parallel::{
+    SMALL_REQUESTS_MAX, SharedReads, both, map_in_parallel, send_in_parallel, send_urgently,
+};
 pub(crate) use self::reader::{ClusterView, Outline, WholeRead};

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use gc_api::{Kinds, Target};
 use gc_client::wire::{self, Format};
-use gc_client::{ApiResource, Error, MetaRef, ObjectMeta};
+use gc_client::{ApiResource, Error, MetaRef, NamedDiscovery, ObjectMeta};
 use gc_explain::Remaining;
 use gc_graph::{Coordinate, OwnerState, Uid};
 use gc_inventory::{Inventory, Scope};
@@ -17,7 +17,7 @@ use super::api::Cluster;
 use super::daemon::Daemon;
 use super::gaps::{Fault, Gap};
 use super::objects::list_objects;
-use super::parallel::{map_in_parallel, send_in_parallel};
+use super::parallel::{SharedReads, map_in_parallel, send_in_parallel};
 use super::types::Types;
 use crate::output::progress::Scan;
 use crate::output::style::Style;
@@ -51,6 +51,10 @@ pub(crate) struct ClusterView {
     pub(crate) inventory: Inventory,
     pub(crate) listed: BTreeSet<Scope>,
     pub(crate) outline: Outline,
+    /// Whether each namespace that an answer has needed is terminating.
+    pub(crate) terminating_namespaces: SharedReads<bool>,
+    /// The claims and volumes whose users are all in the inventory.
+    pub(super) with_known_users: BTreeSet<Uid>,
 }
 
 impl Deref for ClusterView {
@@ -71,12 +75,16 @@ impl ClusterView {
             inventory: Inventory::default(),
             listed: BTreeSet::new(),
             outline: Outline::Unlisted,
+            terminating_namespaces: SharedReads::new(),
+            with_known_users: BTreeSet::new(),
         }
     }
 
     /// Runs discovery again.
     pub(crate) fn rediscover(&mut self) -> Result<(), Error> {
-        (self.cluster.discovery, self.cluster.types) = Types::discover(&self.client)?;
+        let NamedDiscovery { discovery, names, .. } = self.client.discover_with_names()?;
+        self.cluster.types = Types::new(&discovery, names);
+        self.cluster.discovery = discovery;
         self.cluster.kinds = Kinds::new(self.discovery.resources.iter().cloned());
         Ok(())
     }
@@ -154,6 +162,8 @@ impl ClusterView {
     pub(crate) fn forget(&mut self) {
         self.inventory = Inventory::default();
         self.listed.clear();
+        self.terminating_namespaces = SharedReads::new();
+        self.with_known_users.clear();
         self.outline = Outline::Unlisted;
         self.gaps.remove(|gap| gap.is_failure() || gap.is_forbidden());
     }

@@ -1,6 +1,6 @@
 //! Finds what the garbage collector deletes once some objects are gone.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use gc_api::{ObjectExt, is_built_in};
 use gc_graph::{Node, Uid};
@@ -71,13 +71,11 @@ fn predict(cluster: &ClusterView, owners: &[Uid]) -> Collected {
 }
 
 /// The first of `dependents` that one `release --owner` keeps. That command fails in a terminating namespace.
-fn find_keepable(cluster: &Cluster, dependents: &[Node<'_>], owners: &[Uid]) -> Option<Ownership> {
-    let mut closed: BTreeMap<&str, bool> = BTreeMap::new();
+fn find_keepable(cluster: &ClusterView, dependents: &[Node<'_>], owners: &[Uid]) -> Option<Ownership> {
     for node in dependents.iter().filter(|node| node.named_owners().count() == 1) {
         let Some(owner) = node.owners().find(|owner| owners.contains(&owner.uid())) else { continue };
         let namespace = node.namespace();
-        let is_closed = *closed.entry(namespace).or_insert_with(|| is_terminating(cluster, namespace));
-        if !is_closed {
+        if !*cluster.terminating_namespaces.get(namespace, || is_terminating(cluster, namespace)) {
             return Some(Ownership { dependent: object_id(*node), owner: object_id(owner) });
         }
     }

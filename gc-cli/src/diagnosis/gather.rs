@@ -44,6 +44,7 @@ pub(super) fn gather_all<T>(
     let mut requests = Requests::default();
     let ask = |questions: &[Question]| {
         let mut answers = requests.answer(cluster, questions.iter().map(as_request).collect());
+        read_ahead(cluster, &appraiser, questions);
         let answer = |question: &Question| {
             if let Question::Losses(deletion) = question {
                 return Answer::Losses(appraiser.answer(cluster, deletion));
@@ -64,6 +65,23 @@ pub(super) fn gather_all<T>(
         questions.iter().map(answer).collect()
     };
     (facts.gather(ask, diagnose), gaps)
+}
+
+/// The questions about the inventory are answered one after the other, so their requests are sent before, and together.
+fn read_ahead(cluster: &mut ClusterView, appraiser: &Appraiser, questions: &[Question]) {
+    let mut held = Vec::new();
+    let mut deletions = Vec::new();
+    for question in questions {
+        match question {
+            Question::Holders(id) => held.push(Uid::new(&id.uid)),
+            Question::Losses(deletion) => deletions.push(deletion),
+            _ => {}
+        }
+    }
+    if 1 < held.len() {
+        find_users(cluster, &held);
+    }
+    appraiser.read_ahead(cluster, &deletions);
 }
 
 /// The questions about one log share a request, because gc-why selects the lines.

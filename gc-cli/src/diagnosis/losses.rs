@@ -1,20 +1,23 @@
 //! Answers the question of gc-why what a deletion destroys, with the model that `preview delete` uses.
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::Arc;
 
-use gc_api::{ObjectId, Propagation, Target, is_built_in};
+use gc_api::{ObjectExt, ObjectId, Propagation, Target, is_built_in};
 use gc_assess::{Assessment, Claim, Remedy};
-use gc_client::Error;
+use gc_client::{ApiResource, Error};
 use gc_graph::{Node, Uid};
 use gc_loss::volume::Volume;
 use gc_loss::{Class, Rule};
 use gc_why::{Deletion, Facts, Leftovers, Loss, Losses, protected_objects};
 use gc_why_client::object_id;
+use serde_json::{Value, json};
 
 use super::candidates::{Candidates, can_have_data};
 use super::{holders, requests};
 use crate::cluster::{ClusterView, Gap};
-use crate::loss::{Assessor, Request};
+use crate::loss::{Assessor, Reads, Request};
 use crate::output::style::Style;
 use crate::select::helm::{Driver, Release};
 
@@ -24,15 +27,36 @@ pub(super) struct Appraiser {
     /// How many pruned objects are named.
     style: Style,
     candidates: Candidates,
+    /// Shared with each [`Assessor`].
+    reads: Rc<Reads>,
     /// The facts about protection.
     facts: Option<Facts>,
     /// The resources that are missing from the current answer.
     unlisted: BTreeSet<String>,
 }
 
+struct Whole {
+    resource: Arc<ApiResource>,
+    object: Value,
+}
+
 impl Appraiser {
     pub(super) fn new(names_all: bool) -> Appraiser {
         Appraiser { style: Style { is_wide: names_all, ..Style::default() }, ..Appraiser::default() }
+    }
+
+    /// Reads the objects of many questions at once, which [`Appraiser::answer`] would read one after the other.
+    pub(super) fn read_ahead(&self, cluster: &ClusterView, deletions: &[&Deletion]) {
+        if deletions.len() < 2 {
+            return;
+        }
+        let named = deletions.iter().flat_map(|deletion| match deletion {
+            Deletion::Objects { objects, .. } => &objects[..],
+            Deletion::WithoutFinalizer { released, .. } => released,
+            _ => &[],
+        });
+        let targets = Vec::from_iter(named.filter_map(|id| cluster.locate(&id.reference()).ok()));
+        self.reads.objects(cluster, &targets);
     }
 
     /// A list that fails is part of the answer. It does not make the command incomplete, so that `release` still works
@@ -45,14 +69,16 @@ impl Appraiser {
             roots.iter().filter_map(|uid| cluster.inventory.graph().get(uid)).map(object_id).collect();
         self.unlisted.extend(self.candidates.list_below(cluster, owners));
         let mut unprotected: &[ObjectId] = &[];
+        let mut originals = Vec::new();
         match deletion {
             Deletion::Objects { objects, unprotected: ids } => {
                 roots.extend(self.dependents_of_gone(cluster, objects));
                 unprotected = ids;
             }
             Deletion::WithoutFinalizer { finalizer, released, .. } if !finalizer.is_empty() => {
-                let spared: Vec<Uid> =
-                    released.iter().filter_map(|id| remove_finalizer(cluster, id, finalizer)).collect();
+                originals = self.read_whole(cluster, released);
+                let spared = originals.iter().filter_map(|whole| remove_finalizer(cluster, whole, finalizer));
+                let spared = BTreeSet::from_iter(spared);
                 roots.retain(|uid| !spared.contains(uid));
             }
             _ => {}
@@ -66,6 +92,10 @@ impl Appraiser {
             let mut losses = self.assess(cluster, &request, unprotected);
             losses.retain(|loss| !answer.losses.contains(loss));
             answer.losses.extend(losses);
+        }
+        // Later questions are about the objects as they are.
+        for whole in &originals {
+            cluster.observe_object(&whole.resource, &whole.object);
         }
         answer.losses.sort_by(|a, b| (&a.object, &a.destroys).cmp(&(&b.object, &b.destroys)));
         let new = cluster.gaps.remove(|gap| gap.missing_resource().is_some() && !before.contains(gap));
@@ -113,7 +143,7 @@ impl Appraiser {
                 })
             }
             Deletion::Finalized { group, kind, finalizer } => {
-                let is_meant = |resource: &gc_client::ApiResource| {
+                let is_meant = |resource: &ApiResource| {
                     resource.group == *group && (!is_built_in(group) || resource.kind == *kind)
                 };
                 self.unlisted.extend(self.candidates.list(cluster, &[String::new()].into(), is_meant));
@@ -153,11 +183,13 @@ impl Appraiser {
         let mut uids: Vec<Uid> = known.iter().map(|id| Uid::new(&id.uid)).collect();
         let (open, targets): (Vec<&ObjectId>, Vec<Target>) =
             open.into_iter().filter_map(|id| Some((id, cluster.locate(&id.reference()).ok()?))).unzip();
-        for ((id, target), reply) in open.iter().zip(&targets).zip(cluster.read_each(&targets)) {
+        for ((id, target), reply) in open.iter().zip(&targets).zip(self.reads.objects(cluster, &targets)) {
             match reply {
-                Ok((meta, _)) => {
-                    uids.extend((id.uid.is_empty() || id.uid == meta.uid).then(|| Uid::new(&meta.uid)));
+                Ok(Some(object)) => {
+                    cluster.observe_object(&target.resource, &object);
+                    uids.extend((id.uid.is_empty() || id.uid == object.uid()).then(|| object.graph_uid()));
                 }
+                Ok(None) => {}
                 Err(Error::Status(status)) if status.code == 404 => {}
                 Err(_) => {
                     self.unlisted
@@ -166,6 +198,16 @@ impl Appraiser {
             }
         }
         uids
+    }
+
+    /// Leaves out the objects that cannot be read.
+    fn read_whole(&self, cluster: &ClusterView, objects: &[ObjectId]) -> Vec<Whole> {
+        let targets = Vec::from_iter(objects.iter().filter_map(|id| cluster.locate(&id.reference()).ok()));
+        let reads = self.reads.objects(cluster, &targets);
+        let found = targets.into_iter().zip(reads);
+        found
+            .filter_map(|(target, read)| Some(Whole { resource: target.resource, object: read.ok()?? }))
+            .collect()
     }
 
     /// The objects that the garbage collector deletes because one of `owners` is gone.
@@ -190,7 +232,8 @@ impl Appraiser {
         if request.targets.is_empty() {
             return Vec::new();
         }
-        let mut assessor = Assessor::new(request);
+        let reads = Rc::clone(&self.reads);
+        let mut assessor = Assessor::new(request, &reads);
         let all = assessor.assess(cluster, &[]);
         let mut protected = self.protected(cluster, &all);
         protected.retain(|uid| unprotected.iter().all(|id| Uid::new(&id.uid) != *uid));
@@ -270,12 +313,17 @@ fn exists(cluster: &ClusterView, id: &ObjectId) -> bool {
 
 /// Removes a finalizer from the inventory's copy of an object. Returns the UID of a volume that then goes without its
 /// disk, because no provisioner holds it any more.
-fn remove_finalizer(cluster: &mut ClusterView, id: &ObjectId, finalizer: &str) -> Option<Uid> {
-    let Target { resource, namespace, name } = cluster.locate(&id.reference()).ok()?;
-    let mut meta = cluster.client.read(&resource, &namespace, &name).ok()?;
-    meta.finalizers.retain(|other| other != finalizer);
-    cluster.observe(&resource, &meta);
-    let deletes_disk = Rule::of_object(&id.kind, id.group(), meta.finalizers.iter().map(String::as_str))
+fn remove_finalizer(
+    cluster: &mut ClusterView,
+    Whole { resource, object }: &Whole,
+    finalizer: &str,
+) -> Option<Uid> {
+    let others = Vec::from_iter(object.finalizers().filter(|other| *other != finalizer));
+    let mut metadata = object.get("metadata")?.as_object()?.clone();
+    metadata.insert("finalizers".into(), json!(others));
+    cluster.observe_object(resource, &json!({ "metadata": metadata }));
+    let deletes_disk = Rule::of_object(&resource.kind, &resource.group, others.iter().copied())
         .any(|rule| rule.class == Class::Followed);
-    (id.is("", "PersistentVolume") && !deletes_disk).then(|| Uid::new(&id.uid))
+    let is_volume = resource.group.is_empty() && resource.kind == "PersistentVolume";
+    (is_volume && !deletes_disk).then(|| object.graph_uid())
 }

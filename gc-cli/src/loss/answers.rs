@@ -9,7 +9,7 @@ use gc_client::{ApiResource, Error};
 use gc_graph::{Uid, group_of};
 use serde_json::{Value, json};
 
-use crate::cluster::objects::read_objects;
+use super::Reads;
 use crate::cluster::{Cluster, ClusterView};
 use crate::select::helm::{Driver, Release};
 
@@ -22,8 +22,8 @@ enum Source {
 const NOTHING: Source = Source::Known(Ok(Vec::new()));
 
 /// Returns an answer for each question.
-pub(super) fn answer(cluster: &mut ClusterView, questions: BTreeSet<Question>) -> Facts {
-    let (mut facts, mut reads, mut families) = (Facts::new(), Vec::new(), Vec::new());
+pub(super) fn answer(cluster: &mut ClusterView, reads: &Reads, questions: BTreeSet<Question>) -> Facts {
+    let (mut facts, mut single, mut families) = (Facts::new(), Vec::new(), Vec::new());
     for question in questions {
         let source = match &question {
             Question::Object(uid) => source_of_uid(cluster, uid),
@@ -32,18 +32,18 @@ pub(super) fn answer(cluster: &mut ClusterView, questions: BTreeSet<Question>) -
                 families.push(uid.clone());
                 NOTHING
             }
-            Question::Volumes => Source::Known(volumes(cluster)),
+            Question::Volumes => Source::Known(volumes(cluster, reads)),
             Question::Kind(kind, group) => Source::Known(objects_of_kind(cluster, kind, group)),
             Question::PodsOnNode(node) => Source::Known(pods_on_node(cluster, node)),
             Question::Release { namespace, name } => Source::Known(release(cluster, namespace, name)),
         };
         match source {
-            Source::Read(target) => reads.push((question, target)),
+            Source::Read(target) => single.push((question, target)),
             Source::Known(answer) => facts.extend([(question, answer)]),
         }
     }
-    let (questions, targets): (Vec<Question>, Vec<Target>) = reads.into_iter().unzip();
-    let replies = read_objects(&cluster.client, &targets, |_, object| Some(object));
+    let (questions, targets): (Vec<Question>, Vec<Target>) = single.into_iter().unzip();
+    let replies = reads.objects(cluster, &targets);
     for ((question, target), reply) in questions.into_iter().zip(&targets).zip(replies) {
         let is_meant = |object: &Value| match &question {
             Question::Object(uid) => object.graph_uid() == *uid,
@@ -79,19 +79,11 @@ fn resource_of(cluster: &Cluster, kind: &str, group: &str) -> Option<ApiResource
     resources.find(|resource| resource.preferred && resource.group == group && resource.kind == kind).cloned()
 }
 
-fn volumes(cluster: &mut ClusterView) -> Answer {
+fn volumes(cluster: &mut ClusterView, reads: &Reads) -> Answer {
     let resource =
         cluster.built_in("", "persistentvolumes").ok_or("persistentvolumes are not served")?.clone();
-    let mut volumes = Vec::new();
-    let listed = cluster.client.list_objects(&resource, "", &mut |mut volume| {
-        // These fields are most of a volume, and say nothing about its data. The managers show the time of a rescue.
-        volume.pointer_mut("/status").map(Value::take);
-        if gc_loss::volume::Volume::new(&volume).retained_from().is_none() {
-            volume.pointer_mut("/metadata/managedFields").map(Value::take);
-        }
-        volumes.push(volume);
-    });
-    observed(cluster, &resource, listed.map(|()| volumes))
+    let volumes = reads.list_volumes(cluster, &resource);
+    observed(cluster, &resource, volumes)
 }
 
 /// A failure is not recorded, because it hides no loss: gc-loss lacks only names, or reports a doubt.

@@ -5,6 +5,7 @@ mod companions;
 mod consequences;
 mod json;
 mod print;
+mod reads;
 mod remedies;
 mod trash;
 
@@ -18,21 +19,24 @@ use gc_uninstall::Deletion;
 
 pub(crate) use self::consequences::Consequences;
 pub(crate) use self::print::{loss_names, write_losses};
+pub(crate) use self::reads::Reads;
 pub(crate) use self::remedies::{VolumeAdvice, write_remedies};
 pub(crate) use self::trash::parts_of_trash;
 use crate::cluster::ClusterView;
 pub(crate) use crate::select::request::Request;
 
-/// Assesses one request, and remembers what it has read.
+/// Assesses one request.
 pub(crate) struct Assessor<'a> {
     request: &'a Request,
+    reads: &'a Reads,
     facts: Facts,
     companions: Vec<(Uid, Uid)>,
 }
 
 impl<'a> Assessor<'a> {
-    pub(crate) fn new(request: &'a Request) -> Assessor<'a> {
-        Assessor { request, facts: Facts::new(), companions: Vec::new() }
+    pub(crate) fn new(request: &'a Request, reads: &'a Reads) -> Assessor<'a> {
+        let facts = Facts::from_iter(reads.volumes.take().map(|volumes| (Question::Volumes, Ok(volumes))));
+        Assessor { request, reads, facts, companions: Vec::new() }
     }
 
     /// What the deletion destroys if the API server refuses to delete the `protected` objects. The families of the
@@ -41,7 +45,7 @@ impl<'a> Assessor<'a> {
         loop {
             let listed = Listed { cluster, assessor: self, protected };
             match gc_assess::assess(&listed, &self.facts, &self.request.options) {
-                Err(questions) => self.facts.extend(answers::answer(cluster, questions)),
+                Err(questions) => self.facts.extend(answers::answer(cluster, self.reads, questions)),
                 Ok(mut assessment) => {
                     let mut new = companions::find(cluster, &assessment.deleted);
                     new.retain(|pair| !self.companions.contains(pair));
@@ -73,11 +77,12 @@ impl<'a> Assessor<'a> {
                 spared.remove(uid);
             }
         }
-        let volume_error = self.facts.get(&Question::Volumes).and_then(|answer| answer.clone().err());
-        let trash::Outlook { kept_until, not_kept } =
-            trash::outlook(cluster, &self.volumes(), &self.request.targets, &all);
-        let exposed = self.exposed_volumes(&all);
+        let volume_error =
+            self.facts.get(&Question::Volumes).and_then(|answer| answer.as_ref().err().cloned());
         let volumes = self.volumes();
+        let trash::Outlook { kept_until, not_kept } =
+            trash::outlook(cluster, self.reads, &volumes, &self.request.targets, &all);
+        let exposed = exposed_volumes(&volumes, &all);
         let retained = volumes.iter().filter(|volume| all.retained.contains(&Uid::new(volume.uid)));
         let rescued =
             retained.filter_map(|volume| Some((Uid::new(volume.uid), volume.describe_rescue()?))).collect();
@@ -88,15 +93,6 @@ impl<'a> Assessor<'a> {
     fn volumes(&self) -> Vec<Volume<'_>> {
         let objects = self.facts.values().flatten().flatten();
         objects.filter(|object| object["kind"] == "PersistentVolume").map(Volume::new).collect()
-    }
-
-    /// Lost volumes count too, because Retain is the advice for them.
-    fn exposed_volumes(&self, assessment: &Assessment) -> BTreeSet<String> {
-        let lost = assessment.losses.iter().map(|loss| &loss.object);
-        let affected: BTreeSet<&Uid> =
-            lost.chain(&assessment.retained).chain(&assessment.to_retain).collect();
-        let volumes = self.volumes().into_iter().filter(|volume| affected.contains(&Uid::new(volume.uid)));
-        volumes.filter(Volume::is_exposed_despite_retain).map(|volume| volume.name.to_owned()).collect()
     }
 
     /// The request with all that controllers add to it.
@@ -111,6 +107,20 @@ impl<'a> Assessor<'a> {
         let of_programs = at_risk.iter().map(|(cause, object)| (cause.clone(), object.clone(), *cascade));
         deletion.effects = of_controllers.chain(of_programs).collect();
         deletion
+    }
+}
+
+/// Lost volumes count too, because Retain is the advice for them.
+fn exposed_volumes(volumes: &[Volume<'_>], assessment: &Assessment) -> BTreeSet<String> {
+    let lost = assessment.losses.iter().map(|loss| &loss.object);
+    let affected: BTreeSet<&Uid> = lost.chain(&assessment.retained).chain(&assessment.to_retain).collect();
+    let volumes = volumes.iter().filter(|volume| affected.contains(&Uid::new(volume.uid)));
+    volumes.filter(|volume| volume.is_exposed_despite_retain()).map(|volume| volume.name.to_owned()).collect()
+}
+
+impl Drop for Assessor<'_> {
+    fn drop(&mut self) {
+        self.reads.volumes.set(self.facts.remove(&Question::Volumes).and_then(Result::ok));
     }
 }
 

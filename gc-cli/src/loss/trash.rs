@@ -7,6 +7,7 @@ use gc_graph::Uid;
 use gc_loss::volume::{Doubt, Mark, POLICY_NAME, Reclaim, Volume};
 use gc_loss::{has_manifest, matches};
 
+use super::Reads;
 use crate::cluster::{Cluster, ClusterView};
 use crate::volumes::is_release_stopped;
 
@@ -32,6 +33,7 @@ pub(crate) fn parts_of_trash(cluster: &ClusterView, assessment: &Assessment) -> 
 /// `all` are the volumes that were read, and `targets` the objects that the user has selected.
 pub(super) fn outlook(
     cluster: &ClusterView,
+    reads: &Reads,
     all: &[Volume<'_>],
     targets: &[Uid],
     assessment: &Assessment,
@@ -41,13 +43,13 @@ pub(super) fn outlook(
         all.iter().filter(|volume| lost_uids.contains(&Uid::new(volume.uid))).collect();
     let mut outlook = Outlook::default();
     let has_marks = all.iter().any(|volume| volume.mark().stops_release());
-    if lost.is_empty() || !has_marks && !has_policy(cluster) {
+    if lost.is_empty() || !has_marks && !reads.has_trash_policy.get_or_init(|| has_policy(cluster)) {
         return outlook;
     }
 
     // One admission policy covers all marked volumes, so the first one answers for all.
     let marked = lost.iter().find(|volume| volume.countdown_if_claim_goes(cluster.now_s()).is_some());
-    let obstacle = marked.and_then(|volume| obstacle(cluster, assessment, volume));
+    let obstacle = marked.and_then(|volume| obstacle(cluster, reads, assessment, volume));
     for volume in lost.into_iter().filter(|volume| !volume.is_in_trash) {
         let uid = Uid::new(volume.uid);
         // Without the finalizer, a deleted volume goes with its claim, and undo cannot find its disk.
@@ -69,7 +71,12 @@ fn has_policy(cluster: &Cluster) -> bool {
 }
 
 /// Why the mark of a volume promises nothing.
-fn obstacle(cluster: &ClusterView, assessment: &Assessment, marked: &Volume<'_>) -> Option<String> {
+fn obstacle(
+    cluster: &ClusterView,
+    reads: &Reads,
+    assessment: &Assessment,
+    marked: &Volume<'_>,
+) -> Option<String> {
     let parts = cluster.all_names(&parts_of_trash(cluster, assessment), &cluster.namespace);
     if let Some(part) = parts.last() {
         return Some(format!(
@@ -78,7 +85,8 @@ fn obstacle(cluster: &ClusterView, assessment: &Assessment, marked: &Volume<'_>)
     }
     let reason =
         "its admission policy is not in force, or you may not patch persistentvolumes/status to check that";
-    (!is_release_stopped(cluster, marked)).then(|| reason.into())
+    let is_stopped = reads.is_release_stopped.get_or_init(|| is_release_stopped(cluster, marked));
+    (!is_stopped).then(|| reason.into())
 }
 
 fn why_unmarked(volume: &Volume<'_>) -> String {

@@ -116,13 +116,9 @@ impl Line {
         self.next.is_some_and(|next| next <= Instant::now())
     }
 
-    fn count_requests(&self) -> u64 {
-        self.requests.snapshot().iter().map(|(_, count)| count).sum()
-    }
-
     /// Without a request since the last output, a question or an exec plugin may be waiting for the user.
     fn show_requests(&mut self) {
-        let requests = self.count_requests();
+        let requests = self.requests.begun();
         let has_text = self.text_at.is_some_and(|at| at.elapsed() < TEXT_AGE_MAX);
         if self.is_due() && !has_text && self.requests_at_output < requests {
             self.draw(&format!("Working for {} s; requests: {requests}", self.started.elapsed().as_secs()));
@@ -144,7 +140,7 @@ impl Line {
     fn make_way(&mut self) {
         self.clear();
         self.next = self.next.and(Instant::now().checked_add(self.settings.after));
-        self.requests_at_output = self.count_requests();
+        self.requests_at_output = self.requests.begun();
     }
 }
 

@@ -1,7 +1,6 @@
 //! The two sources of gc-undo: the API server's past, and the trash.
 
 use std::collections::BTreeSet;
-use std::thread;
 
 use gc_client::{ApiResource, Error};
 use gc_past::Past;
@@ -9,9 +8,9 @@ use gc_undo::{Answer, Gap, Origin, Query, Read, Record, Records, Scope, Source};
 use serde_json::Value;
 
 use super::trash::{Trash, Window};
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
+use crate::cluster::{Cluster, both};
 use crate::output::failure::{Failure, Kind};
 use crate::output::style::Style;
 
@@ -58,28 +57,26 @@ pub(crate) struct Sources {
 }
 
 impl Sources {
-    pub(crate) fn of_server(cluster: &Cluster) -> Result<Sources, Failure> {
-        Ok(Sources { server: open(cluster)?, trash: None })
-    }
-
-    /// Also looks for a trash: in the gc-daemon at the address `daemon`, and then in the cluster.
+    /// Looks for a trash: in the gc-daemon at the address `daemon`, and then in the cluster.
     pub(crate) fn find(
         cluster: &Cluster,
         connection: &Connection,
         daemon: Option<&str>,
     ) -> Result<Sources, Failure> {
-        let resources = stored_resources(cluster);
         let has_trash = |url: &&str| {
             Daemon::new(url).is_ok_and(|daemon| daemon.flag("trash-dir").is_some_and(|it| !it.is_empty()))
         };
-        thread::scope(|threads| {
-            let opener = thread::Builder::new().name("past".into());
-            let opener = opener.spawn_scoped(threads, || open_with(cluster, resources))?;
-            let trash = Trash::open(cluster, connection, daemon.filter(has_trash), None).transpose();
-            let server =
-                opener.join().map_err(|_| Failure::new("bug: the search of the past has panicked"))??;
-            Ok(Sources { server, trash })
-        })
+        Sources::beside(cluster, || Trash::open(cluster, connection, daemon.filter(has_trash), None))
+    }
+
+    /// Opens the server's past while `open_trash` runs.
+    pub(crate) fn beside(
+        cluster: &Cluster,
+        open_trash: impl FnOnce() -> Result<Option<Trash>, Failure>,
+    ) -> Result<Sources, Failure> {
+        let resources = stored_resources(cluster);
+        let (server, trash) = both(|| open_with(cluster, resources.clone()), open_trash);
+        Ok(Sources { server: server?, trash: trash.transpose() })
     }
 
     /// `None` if the source is not there.

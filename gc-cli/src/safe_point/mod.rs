@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 pub(crate) use self::take::take;
 use super::volumes::name_claims;
-use crate::cluster::{Cluster, Lookup};
+use crate::cluster::{Cluster, Lookup, map_in_parallel};
 use crate::output::failure::Failure;
 use crate::output::style::Style;
 
@@ -133,8 +133,10 @@ pub(crate) struct Listed {
 pub(crate) fn list_snapshots<'a>(cluster: &Cluster, namespaces: impl Iterator<Item = &'a str>) -> Listed {
     let mut listed = Listed { objects: Vec::new(), has_failed: false };
     let snapshots = namespaces.map(|namespace| ("volumesnapshots", namespace));
-    for (resource, namespace) in snapshots.chain([("volumesnapshotcontents", "")]) {
-        match list(cluster, resource, namespace) {
+    let places = Vec::from_iter(snapshots.chain([("volumesnapshotcontents", "")]));
+    let lists = map_in_parallel(places.clone(), |(resource, namespace)| list(cluster, resource, namespace));
+    for ((resource, _), result) in places.into_iter().zip(lists) {
+        match result {
             Ok(objects) => listed.objects.extend(objects),
             Err(Error::Status(status)) if matches!(status.code, 403 | 404) => {}
             Err(error) => {

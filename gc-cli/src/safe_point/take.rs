@@ -9,7 +9,7 @@ use gc_restore::{RequestError, SnapshotAttempt, SnapshotStep};
 use serde_json::Value;
 
 use super::{Disk, State, list};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, SharedReads, send_in_parallel};
 use crate::driver::Sender;
 use crate::volumes::patch_volume;
 
@@ -35,10 +35,12 @@ pub(crate) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeo
         pending.push((disk, attempt));
     }
     loop {
-        for (disk, attempt) in &mut pending {
-            disk.state = round(cluster, sender, attempt, started);
+        // A list has to be newer than the attempt's last POST, which was in an earlier round.
+        let lists = SharedReads::new();
+        send_in_parallel(pending.iter_mut().collect(), |(disk, attempt)| {
+            disk.state = round(cluster, sender, attempt, &lists, started);
             disk.snapshot = attempt.snapshot().cloned();
-        }
+        });
         pending.retain(|(disk, _)| disk.state == State::Pending);
         if pending.is_empty() {
             return;
@@ -47,7 +49,14 @@ pub(crate) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeo
     }
 }
 
-fn round(cluster: &Cluster, sender: &Sender, attempt: &mut SnapshotAttempt, started: Instant) -> State {
+/// `lists` has the VolumeSnapshots of each namespace.
+fn round(
+    cluster: &Cluster,
+    sender: &Sender,
+    attempt: &mut SnapshotAttempt,
+    lists: &SharedReads<Result<Vec<Value>, Error>>,
+    started: Instant,
+) -> State {
     let mut step = attempt.begin_round();
     loop {
         let reply = match step {
@@ -56,7 +65,10 @@ fn round(cluster: &Cluster, sender: &Sender, attempt: &mut SnapshotAttempt, star
             SnapshotStep::Read(key) => cluster
                 .locate(&key.reference())
                 .and_then(|it| cluster.client.read_object(&it.resource, &it.namespace, &it.name)),
-            SnapshotStep::List(key) => list(cluster, "volumesnapshots", &key.namespace).map(Value::Array),
+            SnapshotStep::List(key) => {
+                let listed = lists.get(&key.namespace, || list(cluster, "volumesnapshots", &key.namespace));
+                Result::clone(&listed).map(Value::Array)
+            }
             SnapshotStep::Create(key, body) => {
                 cluster.locate(&key.reference()).and_then(|it| sender.create(&it, &body))
             }

@@ -1,49 +1,39 @@
 //! Says which pods have to stop before a claim can go, as [`gc_restore::unmount`] decides.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use gc_api::ObjectExt;
+use gc_api::json::Json;
 use gc_loss::volume::Advice;
 use gc_print::Command;
-use gc_restore::unmount::{
-    Caution, Mounted, Namespace, Plan, Step, holds_claim, is_in_rollout, may_scale_to_zero,
-};
+use gc_restore::unmount::{Caution, Mounted, Namespace, Plan, Step, is_in_rollout, may_scale_to_zero};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, Lookup};
+use crate::cluster::{Cluster, Lookup, SharedReads, map_in_parallel, send_urgently};
 use crate::output::finding::{Finding, Topic};
 
-/// The pods that mount a claim, and are not terminating.
-pub(crate) fn pods_of(cluster: &Cluster, namespace: &str, claim: &str) -> Option<Vec<Value>> {
-    let resource = cluster.built_in("", "pods")?;
-    let mut pods = Vec::new();
-    let listed = cluster.client.list_objects(resource, namespace, &mut |pod| {
-        if holds_claim(&pod, claim) {
-            pods.push(pod);
-        }
-    });
-    cluster.noting(resource, listed).map(|()| pods)
-}
-
+/// Reads each StatefulSet once, and lists the claims once.
 struct LiveNamespace<'a> {
     cluster: &'a Cluster,
     name: &'a str,
+    sets: SharedReads<Value>,
+    terminating_claims: OnceLock<Option<Vec<String>>>,
 }
 
-impl Namespace for LiveNamespace<'_> {
-    fn stateful_set(&self, name: &str) -> Value {
-        match self.cluster.look_up("apps", "statefulsets", self.name, name) {
-            Lookup::Found(set) => set,
-            // Neither is scaled down.
-            Lookup::Absent | Lookup::Unknown => Value::Null,
-        }
+impl<'a> LiveNamespace<'a> {
+    fn new(cluster: &'a Cluster, name: &'a str) -> LiveNamespace<'a> {
+        LiveNamespace { cluster, name, sets: SharedReads::new(), terminating_claims: OnceLock::new() }
     }
 
-    fn is_claim_terminating(&self, name: &str) -> bool {
-        self.cluster.look_up("", "persistentvolumeclaims", self.name, name).may_be_terminating()
+    /// Reads the StatefulSets of these claims' pods in parallel.
+    fn read_sets_of(&self, claims: &[&Mounted]) {
+        let pods = claims.iter().flat_map(|claim| claim.pods.iter().flatten());
+        let sets = pods.filter_map(ObjectExt::controller).filter(|owner| owner["kind"] == "StatefulSet");
+        send_urgently(sets.collect(), |set| drop(self.stateful_set(set.text("name"))));
     }
 
-    fn terminating_claims(&self) -> Option<Vec<String>> {
+    fn list_terminating_claims(&self) -> Option<Vec<String>> {
         let resource = self.cluster.built_in("", "persistentvolumeclaims")?;
         let mut names = Vec::new();
         let listed = self.cluster.client.list(resource, self.name, &mut |claim| {
@@ -52,6 +42,26 @@ impl Namespace for LiveNamespace<'_> {
             }
         });
         listed.ok().map(|_| names)
+    }
+}
+
+impl Namespace for LiveNamespace<'_> {
+    fn stateful_set(&self, name: &str) -> Value {
+        let set =
+            self.sets.get(name, || match self.cluster.look_up("apps", "statefulsets", self.name, name) {
+                Lookup::Found(set) => set,
+                // Neither is scaled down.
+                Lookup::Absent | Lookup::Unknown => Value::Null,
+            });
+        Value::clone(&set)
+    }
+
+    fn is_claim_terminating(&self, name: &str) -> bool {
+        self.cluster.look_up("", "persistentvolumeclaims", self.name, name).may_be_terminating()
+    }
+
+    fn terminating_claims(&self) -> Option<Vec<String>> {
+        self.terminating_claims.get_or_init(|| self.list_terminating_claims()).clone()
     }
 }
 
@@ -72,9 +82,14 @@ impl Unmounting {
     pub(crate) fn plan(cluster: &Cluster, claims: &[Mounted]) -> Unmounting {
         let mut plan = Unmounting::default();
         let namespaces: BTreeSet<&str> = claims.iter().map(|claim| &*claim.namespace).collect();
-        for namespace in namespaces {
-            let here: Vec<&Mounted> = claims.iter().filter(|claim| claim.namespace == namespace).collect();
-            plan.add(namespace, Plan::new(&LiveNamespace { cluster, name: namespace }, &here));
+        let plans = map_in_parallel(namespaces.iter().collect(), |name| {
+            let here: Vec<&Mounted> = claims.iter().filter(|claim| claim.namespace == *name).collect();
+            let namespace = LiveNamespace::new(cluster, name);
+            namespace.read_sets_of(&here);
+            Plan::new(&namespace, &here)
+        });
+        for (namespace, of_namespace) in namespaces.into_iter().zip(plans) {
+            plan.add(namespace, of_namespace);
         }
         plan
     }
@@ -175,11 +190,11 @@ fn scale(namespace: &str, name: &str, replicas: u64) -> Command {
 
 /// The command that stops a StatefulSet. `None` if that could let a claim go.
 pub(crate) fn scale_to_zero(cluster: &Cluster, namespace: &str, name: &str) -> Option<Command> {
-    may_scale_to_zero(&LiveNamespace { cluster, name: namespace }, name).then(|| scale(namespace, name, 0))
+    may_scale_to_zero(&LiveNamespace::new(cluster, namespace), name).then(|| scale(namespace, name, 0))
 }
 
 /// What to know before [`scale_to_zero`], if that ends a rollout.
 pub(crate) fn upgrade_caution(cluster: &Cluster, namespace: &str, name: &str) -> Option<String> {
-    let set = LiveNamespace { cluster, name: namespace }.stateful_set(name);
+    let set = LiveNamespace::new(cluster, namespace).stateful_set(name);
     is_in_rollout(&set).then(|| sentence(&Caution::Upgrade(name.into()), namespace))
 }

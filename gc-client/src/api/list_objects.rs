@@ -36,6 +36,8 @@ pub struct ListQuery<'a> {
     pub namespace: &'a str,
     /// Empty for all names.
     pub name: &'a str,
+    /// The names of objects to leave out.
+    pub except: &'a [&'a str],
     /// A label selector. Empty for all objects.
     pub labels: &'a str,
     /// A field selector. Empty for all objects.
@@ -57,10 +59,12 @@ impl ListQuery<'_> {
     /// The parameters that select the name, the labels and the fields, each with a leading `&`.
     pub fn selector_parameters(&self) -> String {
         let mut fields = self.fields.to_owned();
-        if !self.name.is_empty() {
-            let name = self.name.replace('\\', r"\\").replace(',', r"\,").replace('=', r"\=");
+        let wanted = (!self.name.is_empty()).then_some(("metadata.name=", self.name));
+        let unwanted = self.except.iter().map(|name| ("metadata.name!=", *name));
+        for (condition, name) in wanted.into_iter().chain(unwanted) {
+            let name = name.replace('\\', r"\\").replace(',', r"\,").replace('=', r"\=");
             let separator = if fields.is_empty() { "" } else { "," };
-            fields.extend([separator, "metadata.name=", &name]);
+            fields.extend([separator, condition, &name]);
         }
         let mut parameters = String::new();
         for (key, selector) in [("&labelSelector=", self.labels), ("&fieldSelector=", &fields)] {

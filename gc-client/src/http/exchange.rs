@@ -3,6 +3,7 @@
 use std::io::{self, Read};
 use std::time::{Duration, Instant};
 
+use ureq::config::AutoHeaderValue;
 use ureq::http::{self, Method};
 
 use super::body::Body;
@@ -45,6 +46,14 @@ pub(super) enum FailureKind {
     Other,
 }
 
+/// How the body of a response arrives.
+#[derive(Clone, Copy)]
+pub(super) enum Delivery {
+    Whole,
+    /// As the events of a watch. They must not wait in a compressor, or count against the user's time limit.
+    Events,
+}
+
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         Failure { kind: FailureKind::Other, error }
@@ -69,7 +78,7 @@ impl Server {
         agent: &ureq::Agent,
         within: Duration,
     ) -> Result<Response, Failure> {
-        self.finish(self.start(current, request, agent, within)?, request)
+        self.finish(self.start(current, request, agent, within, Delivery::Whole)?, request)
     }
 
     /// Sends the request and waits for the response headers. `within` is the timeout for the headers, and for each read
@@ -80,6 +89,7 @@ impl Server {
         request: &Request<'_>,
         agent: &ureq::Agent,
         within: Duration,
+        delivery: Delivery,
     ) -> Result<Head, Failure> {
         // The path is appended to the server's URL, so without a leading slash it could change the host.
         if !request.path.starts_with('/') {
@@ -101,11 +111,12 @@ impl Server {
             builder = builder.header(name, value);
         }
         let started = Instant::now();
+        self.counts.begin();
         let invalid_header = |error: http::Error| invalid(request, &error.to_string());
         let sent = if request.body.is_empty() {
-            run(agent, builder.body(()).map_err(invalid_header)?, within)
+            run(agent, builder.body(()).map_err(invalid_header)?, within, delivery)
         } else {
-            run(agent, builder.body(request.body).map_err(invalid_header)?, within)
+            run(agent, builder.body(request.body).map_err(invalid_header)?, within, delivery)
         };
         self.counts.add(&request.method, sent.as_ref().ok().map(Head::status));
         let head = sent.map_err(|error| self.failure(request, &error));
@@ -187,9 +198,15 @@ fn run<B: ureq::AsSendBody>(
     agent: &ureq::Agent,
     request: http::Request<B>,
     within: Duration,
+    delivery: Delivery,
 ) -> Result<Head, ureq::Error> {
     let request = agent.configure_request(request);
-    agent.run(request.timeout_recv_response(Some(within)).timeout_per_read(Some(within)).build())
+    let request = request.timeout_recv_response(Some(within)).timeout_per_read(Some(within));
+    let request = match delivery {
+        Delivery::Whole => request,
+        Delivery::Events => request.accept_encoding(AutoHeaderValue::None).timeout_global(None),
+    };
+    agent.run(request.build())
 }
 
 /// Parses `Retry-After` as a number of seconds. API servers do not use the form with a date. Values that overflow a

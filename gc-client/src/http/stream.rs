@@ -9,7 +9,7 @@ use ureq::http;
 
 use super::Client;
 use super::body::Body;
-use super::exchange::{Failure, Head, header, is_timeout, ureq_error};
+use super::exchange::{Delivery, Failure, Head, header, is_timeout, ureq_error};
 use super::message::{Request, invalid};
 use crate::Error;
 use crate::login::session::Agents;
@@ -28,7 +28,7 @@ impl Client {
     ///
     /// As [`Client::send`], and [`Error::Status`] for a status of 300 or more.
     pub fn open(&self, path: &str, accept: &str, within: Duration) -> Result<Stream, Error> {
-        self.open_in(|agents| &agents.list, path, accept, within)
+        self.open_in(Delivery::Whole, path, accept, within)
     }
 
     /// Opens a stream for a watch. The connection uses smaller buffers than for a list, because watches are idle most
@@ -38,12 +38,12 @@ impl Client {
     ///
     /// As [`Client::open`].
     pub fn open_watch(&self, path: &str, accept: &str, within: Duration) -> Result<Stream, Error> {
-        self.open_in(|agents| &agents.watch, path, accept, within)
+        self.open_in(Delivery::Events, path, accept, within)
     }
 
     fn open_in(
         &self,
-        pool: fn(&Agents) -> &ureq::Agent,
+        delivery: Delivery,
         path: &str,
         accept: &str,
         within: Duration,
@@ -53,7 +53,11 @@ impl Client {
         loop {
             let current = self.inner.session.current(&self.inner.gate)?;
             let sent_at = Instant::now();
-            let start = || self.inner.server.start(&current, &request, pool(&current.agents), within);
+            let pool = match delivery {
+                Delivery::Whole => &current.agents.list,
+                Delivery::Events => &current.agents.watch,
+            };
+            let start = || self.inner.server.start(&current, &request, pool, within, delivery);
             let response = match on_own_thread(&request, start) {
                 Ok(response) => response,
                 Err(_) if self.inner.gate.is_closed() => return Err(Error::ShutDown),

@@ -51,8 +51,9 @@ const LIST_SOCKET_BYTES: (usize, usize) = (32 << 10, 1 << 10);
 /// The maximum number of idle connections in the pool for lists, and in the pool for watches. Few lists are read at
 /// once (see [`gate`](crate::limits::gate)), and each connection uses 50 KB.
 const IDLE_STREAMS_MAX: usize = 4;
-/// The same for a command. It reads in bursts, and a new connection costs it two round trips.
-const COMMAND_IDLE_STREAMS_MAX: usize = 24;
+/// The same for the one pool of a command. The largest burst is a watch of each resource, and its connections are open at
+/// once anyway.
+const COMMAND_IDLE_MAX: usize = 192;
 
 /// The size limit for response headers. It must be less than `PLAINTEXT_BYTES`, the minimum size of the buffer that
 /// holds them, because ureq mistakes a full buffer for a closed connection.
@@ -62,7 +63,8 @@ const RESPONSE_HEAD_BYTES_MAX: usize = PLAINTEXT_BYTES - 1;
 /// the cases with two servers, and in 4 % with three.
 pub(crate) const PING_CONNECTIONS: usize = 8;
 
-/// The connection pools.
+/// The connection pools. For a command, `api`, `list`, `watch` and `probe` are the same pool, because a new connection
+/// costs two round trips.
 pub(crate) struct Agents {
     /// For all requests except lists, watches and probes.
     pub(crate) api: ureq::Agent,
@@ -319,16 +321,15 @@ fn build_agents(
     let watch_connector = TlsConnector { is_watch: true, ..connector.clone() };
     let agent =
         |connector: &TlsConnector, (input_bytes, output_bytes), idle_max, connect_timeout: Duration| {
-            let asks_for_gzip = config.asks_for_gzip && !connector.is_watch;
             let config = ureq::Agent::config_builder()
                 .http_status_as_error(false)
                 .max_redirects(0)
                 .max_redirects_will_error(false)
                 .proxy(proxy.clone())
                 .user_agent(&options.user_agent)
-                .accept_encoding(if asks_for_gzip { "gzip".into() } else { AutoHeaderValue::None })
+                .accept_encoding(if config.asks_for_gzip { "gzip".into() } else { AutoHeaderValue::None })
                 .no_delay(true)
-                .timeout_global(config.request_timeout.filter(|_| !connector.is_watch))
+                .timeout_global(config.request_timeout)
                 .timeout_connect(Some(connect_timeout.min(options.response_timeout)))
                 .timeout_send_request(Some(SEND_TIMEOUT))
                 .timeout_send_body(Some(SEND_TIMEOUT))
@@ -345,15 +346,18 @@ fn build_agents(
     // the socket buffers must be large enough for the HTTP headers.
     let is_direct_tls = !config.tls.is_plain && proxy.is_none();
     // The next list or watch soon reuses an idle connection, so a small pool is enough.
-    let idle_max = if config.is_command { COMMAND_IDLE_STREAMS_MAX } else { IDLE_STREAMS_MAX };
     let streams = |connector, bytes| {
-        agent(connector, if is_direct_tls { bytes } else { socket_bytes }, idle_max, CONNECT_TIMEOUT)
+        agent(connector, if is_direct_tls { bytes } else { socket_bytes }, IDLE_STREAMS_MAX, CONNECT_TIMEOUT)
     };
+    let command_bytes = (LIST_SOCKET_BYTES.0, output_bytes);
+    let shared =
+        config.is_command.then(|| agent(&connector, command_bytes, COMMAND_IDLE_MAX, CONNECT_TIMEOUT));
+    let api_idle_max = options.max_in_flight.max(1);
     Ok(Agents {
-        api: agent(&connector, socket_bytes, options.max_in_flight.max(1), CONNECT_TIMEOUT),
-        list: streams(&connector, LIST_SOCKET_BYTES),
-        watch: streams(&watch_connector, WATCH_SOCKET_BYTES),
-        probe: agent(&connector, socket_bytes, 1, CONNECT_TIMEOUT),
+        api: shared.clone().unwrap_or_else(|| agent(&connector, socket_bytes, api_idle_max, CONNECT_TIMEOUT)),
+        list: shared.clone().unwrap_or_else(|| streams(&connector, LIST_SOCKET_BYTES)),
+        watch: shared.clone().unwrap_or_else(|| streams(&watch_connector, WATCH_SOCKET_BYTES)),
+        probe: shared.unwrap_or_else(|| agent(&connector, socket_bytes, 1, CONNECT_TIMEOUT)),
         pings: std::array::from_fn(|_| agent(&watch_connector, socket_bytes, 1, PING_CONNECT_TIMEOUT)),
         unpooled: agent(&watch_connector, socket_bytes, 0, PING_CONNECT_TIMEOUT),
         output_bytes,

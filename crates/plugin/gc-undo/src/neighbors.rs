@@ -21,6 +21,8 @@ const MARGIN_S: i64 = 60;
 
 /// An object is new if the API server can still remember its creation.
 const NEW_S: i64 = 600;
+/// Pods and workloads are smaller than this, but the records of Helm and bundles of files are not.
+const LARGE_BYTES: usize = 32 << 10;
 /// The manifests of many add-ons have roles here, beside their own namespace. A search of all would take too long.
 const SYSTEM_NAMESPACE: &str = "kube-system";
 
@@ -85,6 +87,15 @@ pub(crate) fn scope(contents: &Contents, history: &History) -> Scope {
     scope.from_s = periods.iter().map(|period| period.earliest_s).min().unwrap_or(0) - MARGIN_S;
     scope.to_s = periods.iter().map(|period| period.latest_s).max().unwrap_or(history.now_s) + MARGIN_S;
     scope
+}
+
+/// The members that the search for neighbors should not read again, the largest first. No object with the name of a
+/// member is offered, but a small member is cheap, and tells when the deletion has ended.
+pub(crate) fn large_members(contents: &Contents) -> Vec<Reference> {
+    let mut large = contents.members();
+    large.retain(|member| LARGE_BYTES <= member.bytes());
+    large.sort_by_key(|member| Reverse(member.bytes()));
+    large.into_iter().map(|member| member.id.clone()).collect()
 }
 
 /// Allows a brief search around the `only` chosen object, if all that went with it was in its namespace.

@@ -171,6 +171,11 @@ impl Record {
         self.json.is_some()
     }
 
+    /// The size of the whole object as JSON, or 0 if that was not read.
+    pub(crate) fn bytes(&self) -> usize {
+        self.json.as_deref().map_or(0, str::len)
+    }
+
     /// The whole object, without the marks of its deletion.
     pub fn object(&self) -> Option<Value> {
         let mut object = serde_json::from_str(self.json.as_ref()?).ok()?;

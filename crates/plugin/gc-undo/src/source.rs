@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_api::ApiResource;
+use gc_api::{ApiResource, Reference};
 
 use crate::findings::Findings;
 use crate::record::{Record, Records};
@@ -135,6 +135,8 @@ pub struct Scope {
     pub to_s: i64,
     /// If this is set, a source may leave out custom resources that existed only briefly.
     pub brief: Option<Brief>,
+    /// A source may leave out the objects with these names. Those that would cost most come first.
+    pub needless: Vec<Reference>,
 }
 
 /// The versions that a search for the neighbors of one object has to look at.
@@ -162,6 +164,7 @@ impl Scope {
             from_s: 0,
             to_s: i64::MAX,
             brief: None,
+            needless: Vec::new(),
         }
     }
 
@@ -173,7 +176,7 @@ impl Scope {
 
     /// Whether this is all kinds in all namespaces.
     pub(crate) fn is_everything(&self) -> bool {
-        self.kinds.is_empty() && self.namespaces.is_none() && self.uids.is_empty()
+        self.kinds.is_empty() && self.namespaces.is_none() && self.uids.is_empty() && self.needless.is_empty()
     }
 
     /// Whether an object is in the scope, whatever the time.

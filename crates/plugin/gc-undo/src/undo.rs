@@ -339,6 +339,7 @@ impl Undo {
             return self.then(Phase::FindDeletedVolumes, None);
         }
         let mut scope = neighbors::scope(&self.contents, &self.history);
+        scope.needless = neighbors::large_members(&self.contents);
         if let [only] = Vec::from_iter(self.roots())[..] {
             scope.brief = neighbors::brief(only, &self.contents, &self.history, scope.from_s);
         }

@@ -60,10 +60,10 @@ impl Past {
             return false;
         }
         if !place.is_custom() {
-            return self.has_no_deletion(place, brief.start.max(self.oldest));
+            return self.has_no_deletion(place, brief.start.max(self.oldest()));
         }
         let mut count = 0;
-        let listed = self.list_metadata(place, Some(brief.sample.max(self.oldest)), &mut |_| count += 1);
+        let listed = self.list_metadata(place, Some(brief.sample.max(self.oldest())), &mut |_| count += 1);
         let is_unused = listed.is_ok() && count == 0;
         if is_unused && place.resource.namespaced {
             lock(&self.unused).insert(path);
@@ -74,7 +74,7 @@ impl Past {
     /// Whether a watch covers the time since the version `from`, and shows no deletion.
     fn has_no_deletion(&self, place: Place<'_>, from: u64) -> bool {
         let mut has_deletion = false;
-        let span = Span { from, oldest: self.oldest, written: 0, now: self.newest };
+        let span = Span { from, oldest: &|| self.oldest(), written: 0, now: self.newest };
         let start = self.replay(place, span, &mut |kind, object| {
             has_deletion |= kind == "DELETED" || is_being_deleted(&object);
         });

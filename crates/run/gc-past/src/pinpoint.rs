@@ -24,7 +24,7 @@ impl Past {
     fn find_beginning(&self, place: Place<'_>, record: &mut Record) -> Result<(), Gap> {
         let Some(deleted_by) = record.deleted_by else { return Ok(()) };
         let was_seen_intact = record.intact_at.is_some();
-        let low = record.intact_at.map_or(self.oldest, |version| version + 1);
+        let low = record.intact_at.map_or_else(|| self.oldest(), |version| version + 1);
         first_version::<Gap>(low, deleted_by, |version| {
             let Some(object) = self.object_at(place, version, &record.uid)? else {
                 // If it was only seen terminating, it did not exist yet.

@@ -55,8 +55,12 @@ impl Past {
     /// Like [`Past::scan`], but also says where the result rests on samples.
     pub fn search(&self, places: Vec<Place<'_>>) -> Scan {
         let sampled = Mutex::new(BTreeSet::new());
-        let lists_max = (LISTS_MAX / places.len().max(1)).max(1);
+        // One name is sampled far more densely than a whole resource, and would otherwise finish seconds after the rest.
+        let all = places.len();
+        let named = places.iter().filter(|place| !place.name.is_empty()).count();
         let found = self.read_each(places, WATCHES_MAX, |place, found| {
+            let peers = if place.name.is_empty() { all } else { named };
+            let lists_max = (LISTS_MAX / peers.max(1)).max(1);
             let watched = self.read_history(Place { lists_max, ..place }, found)?;
             if 0 < self.unwatched_share(watched, SAMPLES_OF_RESOURCE) {
                 lock(&sampled).insert(place.resource.to_string());
@@ -95,7 +99,7 @@ impl Past {
         if let Some(earlier) = lock(&self.replayed_definitions).as_ref().filter(is_current) {
             return earlier.clone();
         }
-        let span = Span { from: census.watch_start(), oldest: self.oldest, written, now };
+        let span = Span { from: census.watch_start(), oldest: &|| self.oldest(), written, now };
         let mut replay = Replay::default();
         let mut is_silent = true;
         let start = self.replay(place, span, &mut |kind, object| {
@@ -104,7 +108,7 @@ impl Past {
         });
         let (records, clock) = replay.finish();
         let replayed = Replayed { records, clock, start, is_silent, count, written };
-        if is_definitions && start.is_some() {
+        if is_definitions && place.except.is_empty() && start.is_some() {
             *lock(&self.replayed_definitions) = Some(replayed.clone());
         }
         replayed
@@ -152,7 +156,7 @@ impl Past {
     /// Whether the place had no object at the oldest version, and none halfway since.
     fn was_empty(&self, place: Place<'_>, now: u64) -> Result<bool, Gap> {
         let mut count = 0;
-        for version in [self.oldest, self.oldest.midpoint(now)] {
+        for version in [self.oldest(), self.oldest().midpoint(now)] {
             match self.list_metadata(place, Some(version), &mut |_| count += 1) {
                 Ok(_) | Err(Gap::Expired) => {}
                 Err(gap) => return Err(gap),
@@ -164,28 +168,28 @@ impl Past {
     /// The versions to list. The oldest is always among them.
     fn versions(&self, place: Place<'_>, watched: Watched, census: &Census) -> BTreeSet<u64> {
         if SAMPLED_OBJECTS_MAX < census.len() {
-            return [self.oldest].into();
+            return [self.oldest()].into();
         }
         let is_named = !place.name.is_empty();
         let count =
             if is_named { SAMPLES_OF_NAME } else { self.unwatched_share(watched.start, SAMPLES_OF_RESOURCE) };
-        let mut versions = BTreeSet::from_iter(samples(self.oldest, watched.start, count));
+        let mut versions = BTreeSet::from_iter(samples(self.oldest(), watched.start, count));
         // One command often deletes objects just before their definition, with which their watch cache goes.
         if let Some(end) = place.defined_until {
             let before = (0..SAMPLES_BEFORE_DEFINITION).filter_map(|power| end.checked_sub(1 << power));
-            versions.extend(before.chain([end]).filter(|version| self.oldest <= *version));
+            versions.extend(before.chain([end]).filter(|version| self.oldest() <= *version));
         }
         if watched.is_silent && watched.start < watched.now {
             let count = if is_named { SAMPLES_OF_RESOURCE } else { SAMPLES_OF_SILENCE };
-            versions.extend(samples(watched.start.max(self.oldest), watched.now, count));
+            versions.extend(samples(watched.start.max(self.oldest()), watched.now, count));
         }
         versions
     }
 
     /// The share of `count` that corresponds to the part of the past before a watch's `start`.
     pub(crate) fn unwatched_share(&self, start: u64, count: u32) -> u32 {
-        let all = self.newest.saturating_sub(self.oldest).max(1);
-        let unwatched = start.saturating_sub(self.oldest).min(all);
+        let all = self.newest.saturating_sub(self.oldest()).max(1);
+        let unwatched = start.saturating_sub(self.oldest()).min(all);
         u32::try_from(u128::from(count) * u128::from(unwatched) / u128::from(all)).unwrap_or(count)
     }
 

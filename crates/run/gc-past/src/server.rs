@@ -34,6 +34,8 @@ pub struct Place<'a> {
     pub(crate) resource: &'a ApiResource,
     pub(crate) namespace: &'a str,
     pub(crate) name: &'a str,
+    /// The names of the objects that are left out.
+    pub(crate) except: &'a [&'a str],
     /// The last version before its definition was deleted, if that has happened.
     pub(crate) defined_until: Option<u64>,
     /// How many of its versions may be listed at once.
@@ -47,6 +49,7 @@ impl<'a> Place<'a> {
             resource,
             namespace: if resource.namespaced { namespace } else { "" },
             name: "",
+            except: &[],
             defined_until: None,
             lists_max: 1,
         }
@@ -66,6 +69,7 @@ impl<'a> Place<'a> {
         ListQuery {
             namespace: self.namespace,
             name: self.name,
+            except: self.except,
             version,
             is_metadata_enough,
             ..ListQuery::default()
@@ -78,8 +82,10 @@ pub struct Past {
     pub(crate) client: Client,
     /// One version of each resource that the server has.
     pub resources: Vec<ApiResource>,
-    /// The oldest version that could be listed when the past was opened.
-    pub oldest: u64,
+    /// See [`Past::oldest`].
+    oldest: OnceLock<Result<u64, Gap>>,
+    /// The resource that is listed to find that version.
+    probed: ApiResource,
     pub(crate) newest: u64,
     /// Whether watches were seen to reach API servers whose caches begin at different versions.
     has_several_caches: OnceLock<bool>,
@@ -127,7 +133,7 @@ fn is_restorable(resource: &ApiResource) -> bool {
 }
 
 impl Past {
-    /// Measures how far back the server can list. The namespace `home` is read where the user may not read all.
+    /// Reads the present version of the server. The namespace `home` is read where the user may not read all.
     /// `progress` receives the number of finished reads and their total.
     ///
     /// # Errors
@@ -140,21 +146,12 @@ impl Past {
         progress: impl Fn(usize, usize) + Send + Sync + 'static,
     ) -> Result<Past, Error> {
         let (newest, probe) = current_version(client, &resources, home)?;
-        let oldest = first_version_in_rounds(1, newest, PROBES, |versions| {
-            let replies = map_in_parallel(versions, |version| {
-                client.list_selected(probe.resource, probe.query(Some(version), true), &mut drop)
-            });
-            let listed = replies.iter().take_while(|reply| reply.is_ok()).count();
-            match replies.into_iter().nth(listed) {
-                // The watch cache may still work if a server refuses old versions in its own way.
-                None | Some(Ok(_) | Err(Error::Status(_) | Error::Decode { .. })) => Ok(listed),
-                Some(Err(error)) => Err(error),
-            }
-        })?;
+        let probed = probe.resource.clone();
         Ok(Past {
             client: client.clone(),
             resources,
-            oldest,
+            oldest: OnceLock::new(),
+            probed,
             newest,
             has_several_caches: OnceLock::new(),
             has_read_clock: AtomicBool::new(false),
@@ -163,6 +160,32 @@ impl Past {
             replayed_definitions: Mutex::default(),
             home: home.into(),
             progress: Box::new(progress),
+        })
+    }
+
+    /// The oldest version that can be listed. The first call takes several round trips. If these fail, this is the newest
+    /// version, and [`Past::read_each`] reports a gap.
+    pub(crate) fn oldest(&self) -> u64 {
+        self.oldest.get_or_init(|| self.find_oldest()).clone().unwrap_or(self.newest)
+    }
+
+    /// Whether `version` is known to be too old for a list. This sends no request.
+    pub(crate) fn has_expired(&self, version: u64) -> bool {
+        matches!(self.oldest.get(), Some(Ok(oldest)) if version < *oldest)
+    }
+
+    fn find_oldest(&self) -> Result<u64, Gap> {
+        let probe = Place::new(&self.probed, &self.home).named(PROBE_NAME);
+        first_version_in_rounds(1, self.newest, PROBES, |versions| {
+            let replies = map_in_parallel(versions, |version| {
+                self.client.list_selected(probe.resource, probe.query(Some(version), true), &mut drop)
+            });
+            let listed = replies.iter().take_while(|reply| reply.is_ok()).count();
+            match replies.into_iter().nth(listed) {
+                // The watch cache may still work if a server refuses old versions in its own way.
+                None | Some(Ok(_) | Err(Error::Status(_) | Error::Decode { .. })) => Ok(listed),
+                Some(Err(error)) => Err(error.into()),
+            }
         })
     }
 
@@ -200,14 +223,14 @@ impl Past {
         if !listed.is_ok_and(|version| (self.newest..=later).contains(&version)) {
             return Clock::default();
         }
-        let span = Span { from: 1, oldest: self.oldest, written: 0, now: later };
+        let span = Span { from: 1, oldest: &|| self.oldest(), written: 0, now: later };
         let mut is_silent = true;
         let watched = self.replay(place, span, &mut |_, lease| {
             is_silent = false;
             mark(lease);
         });
         let watched = watched.filter(|_| !is_silent).unwrap_or(self.newest);
-        let versions = samples(self.oldest, watched, self.unwatched_share(watched, LEASE_SAMPLES));
+        let versions = samples(self.oldest(), watched, self.unwatched_share(watched, LEASE_SAMPLES));
         // An error only makes the times less precise.
         in_parallel(versions, LISTS_MAX, |version| drop(self.list(place, Some(version), false, &mut &mark)));
         clock.into_inner().unwrap_or_else(PoisonError::into_inner)
@@ -217,7 +240,7 @@ impl Past {
     pub(crate) fn replay(
         &self,
         place: Place<'_>,
-        span: Span,
+        span: Span<'_>,
         sink: &mut dyn FnMut(&str, Value),
     ) -> Option<u64> {
         let tries = || {
@@ -301,7 +324,8 @@ impl Past {
                 result =
                     read(Place { namespace: &self.home, ..place }, &mut found).and(Err(Gap::OtherNamespaces));
             }
-            found.gaps.extend(result.err().map(|gap| (place.resource.to_string(), gap)));
+            let failed_probe = self.oldest.get().and_then(|oldest| oldest.clone().err());
+            found.gaps.extend(result.err().or(failed_probe).map(|gap| (place.resource.to_string(), gap)));
             let (done, all) = &mut *lock(&all);
             all.merge(found);
             *done += 1;

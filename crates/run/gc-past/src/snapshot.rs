@@ -98,7 +98,7 @@ impl Past {
     /// Compares `version` with the present. The watch cache is read instead if that has expired, or if a deletion may
     /// have begun before it, so that it is not `is_intact`.
     fn since(&self, version: u64, places: Vec<Place<'_>>, is_intact: bool) -> Findings {
-        let threads = if is_intact && self.oldest <= version { LISTS_MAX } else { WATCHES_MAX };
+        let threads = if is_intact && !self.has_expired(version) { LISTS_MAX } else { WATCHES_MAX };
         self.read_each(places, threads, |place, found| {
             let compared = if is_intact { self.compare(place, version) } else { Err(Gap::Expired) };
             if !matches!(compared, Err(Gap::Expired)) {

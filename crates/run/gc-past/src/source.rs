@@ -9,10 +9,14 @@ use gc_undo::{Answer, Findings, Gap, Query, Record, Records, Scope, Source};
 use crate::scan::Scan;
 use crate::server::{Past, Place};
 
+/// Proxies refuse a URL of more than 8 KB, and a later page also has its token there.
+const EXCEPT_BYTES_MAX: usize = 4 << 10;
+/// What each name adds to the URL, besides itself.
+const EXCEPT_PREFIX: &str = "%2Cmetadata.name%21%3D";
+
 impl Source for Past {
     fn answer(&self, query: &Query, known: &Records) -> Answer {
         let mut answer = Answer::default();
-        answer.oldest_version = Some(self.oldest);
         match query {
             Query::Deleted(scope) => {
                 let scan = self.search_with_clock(scope, known);
@@ -32,6 +36,7 @@ impl Source for Past {
             }
             _ => {}
         }
+        answer.oldest_version = Some(self.oldest());
         answer
     }
 }
@@ -40,6 +45,8 @@ impl Past {
     /// The first search also reads the Leases that tell the time.
     fn search_with_clock(&self, scope: &Scope, known: &Records) -> Scan {
         thread::scope(|threads| {
+            // The searches need it only after their watches. If the thread does not start, they measure it then.
+            let _ = thread::Builder::new().name("oldest".into()).spawn_scoped(threads, || self.oldest());
             let is_first = !self.has_read_clock.swap(true, Ordering::Relaxed);
             let leases = thread::Builder::new().name("leases".into());
             let clock = is_first.then(|| leases.spawn_scoped(threads, || self.lease_clock()));
@@ -55,6 +62,10 @@ impl Past {
             }
             if let Some(brief) = scope.brief {
                 places = self.worth_searching(places, brief);
+            }
+            let needless = Vec::from_iter(places.iter().map(|place| needless_names(place, scope)));
+            for (place, names) in places.iter_mut().zip(&needless) {
+                place.except = names;
             }
             let mut scan = self.search([places, homes].concat());
             // Most users may not list namespaces, and need not.
@@ -113,4 +124,25 @@ impl Past {
         }
         gaps
     }
+}
+
+/// As many of the names in [`Scope::needless`] as fit into a request for this place.
+fn needless_names<'s>(place: &Place<'_>, scope: &'s Scope) -> Vec<&'s str> {
+    let mut names = Vec::new();
+    let mut bytes = 0;
+    for id in &scope.needless {
+        // In a list of all namespaces, the name would also hide the objects of the others.
+        if id.namespace != place.namespace
+            || id.kind != place.resource.kind
+            || id.group != place.resource.group
+        {
+            continue;
+        }
+        bytes += EXCEPT_PREFIX.len() + id.name.len();
+        if EXCEPT_BYTES_MAX < bytes {
+            break;
+        }
+        names.push(&*id.name);
+    }
+    names
 }

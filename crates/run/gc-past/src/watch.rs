@@ -34,11 +34,11 @@ pub(crate) struct Watch<'a> {
 
 /// The versions that a replay is about.
 #[derive(Clone, Copy)]
-pub(crate) struct Span {
+pub(crate) struct Span<'a> {
     /// No earlier event is needed.
     pub(crate) from: u64,
-    /// The oldest version that can be listed.
-    pub(crate) oldest: u64,
+    /// The oldest version that can be listed. It is asked only for a server without a cache, because it takes requests.
+    pub(crate) oldest: &'a dyn Fn() -> u64,
     /// A version at which a list has shown a write. A watch that begins earlier has to get this far.
     pub(crate) written: u64,
     /// The present version.
@@ -73,7 +73,7 @@ enum End {
 impl Watch<'_> {
     /// Passes the type and the object of each event to `sink`. Returns the version after which no event is known to be
     /// missing, or `None` if the watch has failed.
-    pub(crate) fn replay(&self, span: Span, sink: &mut dyn FnMut(&str, Value)) -> Option<u64> {
+    pub(crate) fn replay(&self, span: Span<'_>, sink: &mut dyn FnMut(&str, Value)) -> Option<u64> {
         let mut start = span.from;
         let mut seen = start;
         let mut timeout_s = WATCH_S;
@@ -99,7 +99,7 @@ impl Watch<'_> {
                 }
                 End::Expired(oldest) => {
                     // Without a cache, a watch reaches as far back as a list. A busy cache needs a head start.
-                    let oldest = oldest.unwrap_or(span.oldest).max(seen);
+                    let oldest = oldest.unwrap_or_else(span.oldest).max(seen);
                     let lead = if seen == span.from { 0 } else { span.now.saturating_sub(oldest) / 8 };
                     start = oldest + lead;
                     seen = start;

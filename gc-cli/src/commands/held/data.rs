@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::text::rows_by_resource;
 use crate::cluster::ClusterView;
-use crate::loss::{Assessor, Consequences, Request, write_losses};
+use crate::loss::{Assessor, Consequences, Reads, Request, write_losses};
 use crate::output::report::Report;
 use crate::output::style::Style;
 
@@ -23,7 +23,8 @@ impl Data {
     pub(super) fn assess(cluster: &mut ClusterView, deleted: Vec<Uid>) -> Data {
         let mut request = Request::new(deleted, Propagation::Background);
         let confirmed = std::mem::take(&mut request.options.selected);
-        let mut assessor = Assessor::new(&request);
+        let reads = Reads::default();
+        let mut assessor = Assessor::new(&request, &reads);
         let assessment = assessor.assess(cluster, &[]);
         let others = assessment.deleted.iter().filter(|uid| !confirmed.contains(uid)).cloned().collect();
         Data { consequences: assessor.consequences(cluster, assessment, &[]), others }

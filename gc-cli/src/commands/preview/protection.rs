@@ -7,7 +7,7 @@ use gc_graph::Uid;
 use gc_uninstall::Index;
 use gc_why::{Facts, PROTECTION_LABEL, has_protection_label, is_protection_installed, protected_objects};
 
-use crate::cluster::ClusterView;
+use crate::cluster::{ClusterView, map_in_parallel};
 use crate::diagnosis;
 
 /// The deleted objects that have the label, and the claims whose volumes have it.
@@ -54,10 +54,13 @@ fn labelled(cluster: &ClusterView, deleted: &BTreeSet<Uid>) -> Vec<Uid> {
         inventory.resource(it).map(|resource| (resource.path(it.namespace(), ""), resource))
     });
     let mut protected = Vec::new();
-    for (mut path, resource) in lists.collect::<BTreeMap<_, _>>() {
+    let lists = map_in_parallel(Vec::from_iter(BTreeMap::from_iter(lists)), |(mut path, resource)| {
         path += "?labelSelector=";
         escape_into(&mut path, PROTECTION_LABEL);
-        for mut object in cluster.noting(resource, cluster.list_objects(&path)).unwrap_or_default() {
+        (resource, cluster.noting(resource, cluster.list_objects(&path)).unwrap_or_default())
+    });
+    for (resource, objects) in lists {
+        for mut object in objects {
             let uid = object.graph_uid();
             if deleted.contains(&uid) {
                 // The items of a list have no kind.

@@ -12,7 +12,7 @@ use super::controllers::{self, Held};
 use super::{protection, services, volumes};
 use crate::cluster::{ClusterView, Gap, Outline};
 use crate::diagnosis;
-use crate::loss::{Assessor, Consequences, Request};
+use crate::loss::{Assessor, Consequences, Reads, Request};
 use crate::output::text::digest;
 
 /// The plan of a deletion, and what was found out about the controllers that take part in it.
@@ -35,7 +35,8 @@ impl Survey {
         if !cluster.list_related(&request.targets) {
             cluster.read_missing_owners();
         }
-        let mut assessor = Assessor::new(request);
+        let reads = Reads::default();
+        let mut assessor = Assessor::new(request, &reads);
         let mut assessment = assess(cluster, &mut assessor);
         let (mut needs, mut lost_services, mut unchecked) =
             (Vec::new(), LostServices::default(), BTreeSet::new());

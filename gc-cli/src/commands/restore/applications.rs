@@ -1,23 +1,21 @@
 //! The applications that have to stop before their claims can return, and to start afterwards.
 
-use std::collections::BTreeSet;
-
 use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_claims::VolumeClaim;
 use gc_print::Command;
 use gc_restore::unmount::Mounted;
-use gc_restore::{Action, Entry, Key};
+use gc_restore::{Action, Entry, Key, Restore};
 use gc_undo::disks;
 use serde_json::Value;
 
 use super::plan::Plan;
 use super::print::is_storage;
-use crate::cluster::{Cluster, Lookup};
+use crate::cluster::{Cluster, Lookup, map_in_parallel};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::safe_point::State;
-use crate::volumes::mounts::pods_of;
+use crate::volumes::Holders;
 
 pub(super) fn is_missing_storage(entry: &Entry) -> bool {
     entry.action == Action::Fail && is_storage(entry)
@@ -36,37 +34,11 @@ impl Plan<'_> {
 
     /// The terminating claims whose pods may stop, because their volumes are seen to be safe.
     pub(super) fn mounted_claims(&self, cluster: &Cluster) -> Vec<Mounted> {
-        let mut mounted = Vec::new();
-        for Entry { key: Key { namespace, name, .. }, .. } in
-            self.new_claims().filter(|it| !it.uid.is_empty())
-        {
-            // After a failed read, no pod is known to be safe to stop.
-            let Lookup::Found(claim) = cluster.look_up("", "persistentvolumeclaims", namespace, name) else {
-                continue;
-            };
-            let Some(volume_name) = VolumeClaim::new(&claim).volume.filter(|_| claim.is_terminating()) else {
-                continue;
-            };
-            let Lookup::Found(volume) = cluster.look_up("", "persistentvolumes", "", volume_name) else {
-                continue;
-            };
-            let stays_named = !volume.is_terminating() || self.restore.is_saved(&volume.reference());
-            if !stays_named || disks::danger(&volume, cluster.now_s()).is_some() {
-                continue;
-            }
-            let mut pods = pods_of(cluster, namespace, name).unwrap_or_default();
-            // Leaves out two sorts of pods. A saved pod with a controller is being deleted anyway. A pod that is
-            // not saved and has no controller would never come back.
-            pods.retain(|pod| pod.controller().is_some() != self.restore.is_saved(&pod.reference()));
-            mounted.push(Mounted {
-                namespace: namespace.clone(),
-                claim: name.clone(),
-                pods: Some(pods),
-                volume: Some(volume),
-                needs_deletion: false,
-            });
-        }
-        mounted
+        let holders = Holders::new(cluster);
+        let restore = &self.restore;
+        let claims = self.new_claims().filter(|claim| !claim.uid.is_empty()).map(|claim| &claim.key);
+        let mounted = map_in_parallel(claims.collect(), |key| mounted_claim(cluster, restore, key, &holders));
+        mounted.into_iter().flatten().collect()
     }
 
     /// Whoever has stopped an application on our advice needs the command that starts it. If the claims are not back,
@@ -99,24 +71,19 @@ impl Plan<'_> {
 
     /// The StatefulSets that were scaled down on the advice of an earlier run, or of `why`.
     fn name_stopped_sets(&self, cluster: &Cluster, out: &mut Report<'_>) {
-        let Some(resource) = cluster.built_in("apps", "statefulsets") else { return };
         let handed_over = self.handovers.iter().map(|handover| &handover.claim);
         // Before `--replace`, the user has stopped all StatefulSets of the application.
         let peers = self.newcomers.iter().flat_map(|newcomer| self.restore.peers_of(&newcomer.key));
         let claims: Vec<&Key> =
             self.new_claims().map(|claim| &claim.key).chain(handed_over).chain(peers).collect();
-        let namespaces: BTreeSet<&str> = claims.iter().map(|claim| &*claim.namespace).collect();
-        let mut stopped = Vec::new();
-        for namespace in namespaces {
-            // The restore is complete without this advice.
-            let _ = cluster.client.list_objects(resource, namespace, &mut |set| {
-                let is_told = self.has_asked_to_stop && self.unmounting.restarts(&set);
-                let is_as_saved = self.newcomers.is_empty() && self.restore.is_saved(&set.reference());
-                if set["spec"]["replicas"] == 0 && !is_told && !is_as_saved {
-                    stopped.push(set);
-                }
-            });
-        }
+        let namespaces = claims.iter().map(|claim| claim.namespace.clone()).collect();
+        // The restore is complete without this advice.
+        let mut stopped = cluster.list_in("apps", "statefulsets", &namespaces).unwrap_or_default();
+        stopped.retain(|set| {
+            let is_told = self.has_asked_to_stop && self.unmounting.restarts(set);
+            let is_as_saved = self.newcomers.is_empty() && self.restore.is_saved(&set.reference());
+            set["spec"]["replicas"] == 0 && !is_told && !is_as_saved
+        });
         for set in &stopped {
             let is_restored = |prefix: &String| {
                 claims.iter().any(|key| {
@@ -138,6 +105,33 @@ impl Plan<'_> {
             }
         }
     }
+}
+
+/// `None` unless the claim is terminating and its volume is safe. After a failed read, no pod is known to be safe to stop.
+fn mounted_claim(cluster: &Cluster, restore: &Restore, key: &Key, holders: &Holders<'_>) -> Option<Mounted> {
+    let Key { namespace, name, .. } = key;
+    let Lookup::Found(claim) = cluster.look_up("", "persistentvolumeclaims", namespace, name) else {
+        return None;
+    };
+    let volume_name = VolumeClaim::new(&claim).volume.filter(|_| claim.is_terminating())?;
+    let Lookup::Found(volume) = cluster.look_up("", "persistentvolumes", "", volume_name) else {
+        return None;
+    };
+    let stays_named = !volume.is_terminating() || restore.is_saved(&volume.reference());
+    if !stays_named || disks::danger(&volume, cluster.now_s()).is_some() {
+        return None;
+    }
+    let mut pods = holders.of(namespace, name).unwrap_or_default();
+    // Leaves out two sorts of pods. A saved pod with a controller is being deleted anyway. A pod that is
+    // not saved and has no controller would never come back.
+    pods.retain(|pod| pod.controller().is_some() != restore.is_saved(&pod.reference()));
+    Some(Mounted {
+        namespace: namespace.clone(),
+        claim: name.clone(),
+        pods: Some(pods),
+        volume: Some(volume),
+        needs_deletion: false,
+    })
 }
 
 /// The number of replicas that have a claim. `None` after a failed read: too few replicas can let claims go.

@@ -11,7 +11,7 @@ use super::plan::Plan;
 use super::read::{read, request_error};
 use super::{disks, leftovers, print, safe_point, send};
 use crate::args::{DryRun, Format};
-use crate::cluster::{Cluster, ClusterView};
+use crate::cluster::{Cluster, ClusterView, send_in_parallel};
 use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
@@ -224,6 +224,7 @@ impl Plan<'_> {
     /// current one. The restore itself completes the claims in the files. Each patch names the UID and the resourceVersion.
     fn unmark_claims(&self, cluster: &Cluster, sender: &Sender, writes: &[Write]) {
         let Some(resource) = cluster.built_in("", "persistentvolumeclaims") else { return };
+        let mut claims = Vec::new();
         for (handover, disk) in self.handovers.iter().zip(&self.disks) {
             let is_saved = self.restore.is_in_files(&handover.claim);
             if is_saved && disk.snapshot.is_none() || !writes.iter().any(|write| handover.begins_with(write))
@@ -237,12 +238,15 @@ impl Plan<'_> {
             };
             let patch_for =
                 if is_saved { gc_restore::snapshots::handover_patch } else { gc_restore::unmarking };
+            claims.push((target, patch_for));
+        }
+        send_in_parallel(claims, |(target, patch_for)| {
             let mut result = unmark(cluster, sender, &target, patch_for);
             for _ in 1..UNMARK_ATTEMPTS_MAX {
                 result = result.or_else(|_| unmark(cluster, sender, &target, patch_for));
             }
             cluster.noting(resource, result);
-        }
+        });
     }
 
     fn take_snapshots(&mut self, cluster: &Cluster, sender: &Sender, claims: &[Key], out: &mut Report<'_>) {

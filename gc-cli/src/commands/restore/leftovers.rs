@@ -8,7 +8,7 @@ use gc_restore::leftovers::{self, ClaimRead, Verdict, new_namespaces};
 use gc_restore::{Entry, Write};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, Lookup};
+use crate::cluster::{Cluster, Lookup, map_in_parallel};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::volumes::RetainOffers;
@@ -16,7 +16,10 @@ use crate::volumes::RetainOffers;
 /// The namespaces that the plan creates, and that are gone already. [`late_objection`] checks those that are still
 /// terminating.
 pub(super) fn missing_namespaces(cluster: &Cluster, entries: &[Entry]) -> Vec<String> {
-    new_namespaces(entries).filter(|name| may_be_missing(cluster, name)).cloned().collect()
+    let missing = map_in_parallel(new_namespaces(entries).collect(), |name| {
+        may_be_missing(cluster, name).then(|| name.clone())
+    });
+    missing.into_iter().flatten().collect()
 }
 
 /// The volumes whose data could be destroyed by creating the missing `namespaces`.
@@ -112,9 +115,11 @@ fn claim_names(volumes: &[Value]) -> Vec<String> {
 }
 
 fn list_endangered_volumes(cluster: &Cluster, namespaces: &[String]) -> Result<Vec<Value>, Error> {
-    let mut volumes = cluster.list_volumes(|volume| leftovers::is_exposed(volume, namespaces))?;
-    volumes.retain(|volume| read_claim(cluster, &Volume::new(volume)).may_be_left_over());
-    Ok(volumes)
+    let exposed = cluster.list_volumes(|volume| leftovers::is_exposed(volume, namespaces))?;
+    let endangered = map_in_parallel(exposed, |volume| {
+        read_claim(cluster, &Volume::new(&volume)).may_be_left_over().then_some(volume)
+    });
+    Ok(endangered.into_iter().flatten().collect())
 }
 
 fn read_claim(cluster: &Cluster, volume: &Volume<'_>) -> ClaimRead {

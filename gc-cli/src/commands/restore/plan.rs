@@ -129,7 +129,7 @@ impl<'a> Plan<'a> {
         applications.retain(|key| key.kind != "PersistentVolumeClaim");
         let claims =
             self.entries.iter().filter(|entry| print::is_storage(entry) && entry.action != Action::Keep);
-        applications.extend(claims.flat_map(|claim| self.restore.running_with(&claim.key)));
+        applications.extend(self.restore.running_with(claims.map(|claim| &claim.key)));
         Syncs::read(cluster, &self.deployers, &applications)
     }
 
@@ -205,7 +205,8 @@ impl<'a> Plan<'a> {
     pub(super) fn warn_about_running(&self, out: &mut Report<'_>) {
         let claims =
             self.handovers.iter().filter(|handover| handover.receivers.is_empty()).map(|it| &it.claim);
-        let claims = claims.filter(|claim| !self.restore.running_with(claim).is_empty());
+        let running = self.restore.claims_of_running(claims.clone());
+        let claims = claims.filter(|claim| running.contains(claim));
         let names = name_claims(claims.map(|claim| [&*claim.namespace, &*claim.name]), out.style);
         if self.settings.no_snapshot && !names.is_empty() {
             let text =

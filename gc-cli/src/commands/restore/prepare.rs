@@ -1,9 +1,9 @@
 //! Answers the needs of a [`Preparation`].
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target};
 use gc_client::{ApiResource, Error};
 use gc_loss::volume::Volume;
 use gc_restore::{Answer, Need, Preparation, Prepared, Release, waits_for_controller};
@@ -12,11 +12,12 @@ use serde_json::Value;
 
 use super::read::{read_each, request_error};
 use super::{deployers, status};
-use crate::cluster::{Cluster, send_in_parallel};
+use crate::cluster::objects::read_objects;
+use crate::cluster::{Cluster, map_in_parallel, send_in_parallel};
 use crate::output::failure::Failure;
 use crate::safe_point::{Listed, list_classes, list_snapshots};
+use crate::volumes::Holders;
 use crate::volumes::disk_loss;
-use crate::volumes::mounts::pods_of;
 
 pub(super) fn run(cluster: &Cluster, mut preparation: Preparation<'_>) -> Result<Prepared, Failure> {
     let mut has_volumes = false;
@@ -39,7 +40,9 @@ fn answer(cluster: &Cluster, need: Need, has_volumes: bool) -> Result<Answer, Fa
         Need::DiskLosses(volumes) => {
             let loss =
                 |volume: &Value| Some((volume.name().to_owned(), disk_loss(cluster, &Volume::new(volume))?));
-            Answer::DiskLosses(volumes.iter().filter_map(loss).collect())
+            Answer::DiskLosses(
+                map_in_parallel(volumes.iter().collect(), loss).into_iter().flatten().collect(),
+            )
         }
         Need::Applications(namespaces) => applications(cluster, &namespaces, has_volumes)?,
         Need::Releases(releases) => Answer::Releases(records(cluster, releases)),
@@ -51,14 +54,17 @@ fn answer(cluster: &Cluster, need: Need, has_volumes: bool) -> Result<Answer, Fa
                 list_snapshots(cluster, namespaces.iter().map(String::as_str));
             Answer::Snapshots { objects, has_failed }
         }
-        Need::Pods(mut claims) => {
-            claims.retain(|it| {
-                cluster.look_up("", "persistentvolumeclaims", &it.namespace, &it.name).may_be_terminating()
+        Need::Pods(claims) => {
+            let holders = Holders::new(cluster);
+            let pods = map_in_parallel(claims.into_iter().collect(), |claim| {
+                let live = cluster.look_up("", "persistentvolumeclaims", &claim.namespace, &claim.name);
+                if !live.may_be_terminating() {
+                    return None;
+                }
+                let pods = holders.of(&claim.namespace, &claim.name).unwrap_or_default();
+                Some((claim, pods))
             });
-            let pods = claims
-                .iter()
-                .map(|claim| pods_of(cluster, &claim.namespace, &claim.name).unwrap_or_default());
-            Answer::Pods(claims.iter().cloned().zip(pods).collect())
+            Answer::Pods(pods.into_iter().flatten().collect())
         }
         Need::SnapshotClasses => Answer::SnapshotClasses(list_classes(cluster)?),
     })
@@ -80,11 +86,13 @@ fn applications(
     has_volumes: bool,
 ) -> Result<Answer, Failure> {
     let claims = list_applications(cluster, "", "persistentvolumeclaims", namespaces, has_volumes)?;
+    let kinds = vec![("apps", "statefulsets"), ("apps", "deployments"), ("", "pods")];
+    let lists = map_in_parallel(kinds, |(group, resource)| {
+        list_applications(cluster, group, resource, namespaces, has_volumes)
+    });
     let mut workloads = Vec::new();
-    for (group, resource) in [("apps", "statefulsets"), ("apps", "deployments"), ("", "pods")] {
-        workloads.extend(
-            list_applications(cluster, group, resource, namespaces, has_volumes)?.unwrap_or_default(),
-        );
+    for listed in lists {
+        workloads.extend(listed?.unwrap_or_default());
     }
     Ok(Answer::Applications { claims, workloads })
 }
@@ -113,9 +121,8 @@ fn list_applications(
 }
 
 fn records(cluster: &Cluster, releases: BTreeSet<Release>) -> BTreeMap<Release, Vec<Value>> {
-    let mut records = BTreeMap::new();
-    for release in releases {
-        let Some(resource) = cluster.kinds.resolve("v1", &release.kind) else { continue };
+    let records = map_in_parallel(releases.into_iter().collect(), |release| {
+        let resource = cluster.kinds.resolve("v1", &release.kind)?;
         let mut live = Vec::new();
         let listed = cluster.client.list_objects(resource, &release.namespace, &mut |object| {
             if object.helm_release() == Some(&release.name) {
@@ -123,24 +130,33 @@ fn records(cluster: &Cluster, releases: BTreeSet<Release>) -> BTreeMap<Release, 
             }
         });
         cluster.noting(resource, listed);
-        records.insert(release, live);
-    }
-    records
+        Some((release, live))
+    });
+    records.into_iter().flatten().collect()
 }
 
 fn roles(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Answer {
+    let list = |(resource, namespace): (&ApiResource, &str)| {
+        let mut objects = Vec::new();
+        cluster.client.list_objects(resource, namespace, &mut |object| objects.push(object)).map(|()| objects)
+    };
+    let names = ["roles", "rolebindings", "clusterroles", "clusterrolebindings"];
+    let resources = names.iter().filter_map(|name| cluster.built_in("rbac.authorization.k8s.io", name));
+    let everywhere = Vec::from_iter(resources.map(|resource| (resource, "")));
     let mut objects = Vec::new();
     let mut is_complete = true;
-    for name in ["roles", "rolebindings", "clusterroles", "clusterrolebindings"] {
-        let Some(resource) = cluster.built_in("rbac.authorization.k8s.io", name) else { continue };
-        if cluster.client.list_objects(resource, "", &mut |object| objects.push(object)).is_ok() {
-            continue;
-        }
-        is_complete = false;
-        for namespace in namespaces.iter().filter(|_| resource.namespaced) {
-            let _ = cluster.client.list_objects(resource, namespace, &mut |object| objects.push(object));
+    let mut in_namespaces = Vec::new();
+    for ((resource, _), listed) in everywhere.iter().zip(map_in_parallel(everywhere.clone(), list)) {
+        is_complete &= listed.is_ok();
+        match listed {
+            Ok(listed) => objects.extend(listed),
+            Err(_) if resource.namespaced => {
+                in_namespaces.extend(namespaces.iter().map(|it| (*resource, &**it)))
+            }
+            Err(_) => {}
         }
     }
+    objects.extend(map_in_parallel(in_namespaces, list).into_iter().flatten().flatten());
     Answer::Roles { objects, is_complete }
 }
 
@@ -164,17 +180,19 @@ fn terminating(cluster: &Cluster, places: Vec<(ApiResource, String)>, are_roles_
 
 /// The whole objects that wait for a controller.
 fn list_terminating(cluster: &Cluster, resource: &ApiResource, namespace: &str) -> Result<Vec<Value>, Error> {
-    let mut names = BTreeSet::new();
+    let shared = Arc::new(resource.clone());
+    let mut targets = Vec::new();
     cluster.client.list(resource, namespace, &mut |meta| {
         if meta.being_deleted && meta.finalizers.iter().any(|finalizer| waits_for_controller(finalizer)) {
-            names.insert([meta.namespace.to_owned(), meta.name.to_owned()]);
+            let resource = Arc::clone(&shared);
+            targets.push(Target { resource, namespace: meta.namespace.into(), name: meta.name.into() });
         }
     })?;
     let mut objects = Vec::new();
-    for [namespace, name] in names {
-        match cluster.client.read_object(resource, &namespace, &name) {
+    for read in read_objects(&cluster.client, &targets, |_, object| Some(object)) {
+        match read {
             Err(Error::Status(status)) if status.code == 404 => {}
-            read => objects.push(read?),
+            read => objects.extend(read?),
         }
     }
     Ok(objects)

@@ -12,7 +12,7 @@ use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::safe_point::{Disk, State, ambiguity, claim_names};
-use crate::volumes::mounts::pods_of;
+use crate::volumes::Holders;
 use crate::volumes::{name_claims, replica_risk};
 
 pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
@@ -47,10 +47,15 @@ pub(super) fn explain_requirement(plan: &Plan<'_>, out: &mut Report<'_>) {
 }
 
 /// A sentence about the pods that run on these disks now. `None` if the lists show none.
-fn users<'a>(cluster: &Cluster, disks: impl Iterator<Item = &'a Disk>, style: &Style) -> Option<String> {
+fn users<'a>(
+    cluster: &Cluster,
+    disks: impl Iterator<Item = &'a Disk> + Clone,
+    style: &Style,
+) -> Option<String> {
+    let holders = Holders::in_namespaces(cluster, disks.clone().map(|disk| &*disk.namespace));
     let mut names = BTreeSet::new();
     for disk in disks {
-        let Some(pods) = pods_of(cluster, &disk.namespace, &disk.claim) else {
+        let Some(pods) = holders.of(&disk.namespace, &disk.claim) else {
             return Some("Whether a pod runs on the disks already is unknown.".into());
         };
         let running = pods
@@ -106,11 +111,12 @@ pub(super) fn name_unstarted(
 ) {
     let with_status =
         result.iter().filter(|entry| entry.remarks.iter().any(|it| it.kind == Reason::StatusRestored));
+    let holders = Holders::new(cluster);
     for Entry { key, .. } in with_status {
         let own = handovers.iter().filter(|handover| handover.receivers.contains(key));
         let claims: Vec<&Key> = own.map(|handover| &handover.claim).collect();
         let is_unused =
-            |claim: &&Key| pods_of(cluster, &claim.namespace, &claim.name).is_none_or(|it| it.is_empty());
+            |claim: &&Key| holders.of(&claim.namespace, &claim.name).is_none_or(|it| it.is_empty());
         if let Some(first) = claims.first().filter(|_| claims.iter().all(is_unused)) {
             let text = format!(
                 "No pod was seen on the disks of {key} yet, whatever its restored status says. Check that they come:"

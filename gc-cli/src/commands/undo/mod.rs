@@ -197,15 +197,14 @@ impl Session<'_, '_> {
     }
 
     fn open_sources(&self, cluster: &Cluster) -> Result<Sources, Failure> {
-        let mut sources = Sources::of_server(cluster)?;
         let place = self.flags.trash.as_deref();
-        sources.trash = match Trash::open(cluster, self.connection, place, self.flags.trash_key.as_deref()) {
-            Err(failure) if place.is_some() => {
-                return Err(Failure::new("cannot read the trash").because(failure));
+        let key_file = self.flags.trash_key.as_deref();
+        match Sources::beside(cluster, || Trash::open(cluster, self.connection, place, key_file))? {
+            Sources { trash: Some(Err(failure)), .. } if place.is_some() => {
+                Err(Failure::new("cannot read the trash").because(failure))
             }
-            opened => opened.transpose(),
-        };
-        Ok(sources)
+            sources => Ok(sources),
+        }
     }
 
     fn save(&mut self, cluster: &Cluster, objects: Vec<Value>, out: &mut Report<'_>) -> Result<(), Failure> {

@@ -10,7 +10,7 @@ use gc_undo::disks::LeftOut;
 use gc_undo::{LiveStorage, Record, Selection, Undo};
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -130,8 +130,11 @@ pub(super) fn conclude(cluster: &Cluster, volumes: &[Value], out: &mut Report<'_
     let Some(resource) = cluster.built_in("", "persistentvolumes") else { return };
     let mut left = Vec::new();
     let mut lost = Vec::new();
-    for volume in volumes {
-        match cluster.client.read_object(resource, "", Volume::new(volume).name) {
+    let reads = map_in_parallel(volumes.iter().collect(), |volume| {
+        cluster.client.read_object(resource, "", Volume::new(volume).name)
+    });
+    for (volume, read) in volumes.iter().zip(reads) {
+        match read {
             Ok(live) if !Volume::new(&live).goes_with_claim() => {}
             Err(Error::Status(status)) if status.code == 404 => {
                 lost.push(Volume::new(volume));

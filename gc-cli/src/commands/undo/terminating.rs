@@ -10,11 +10,11 @@ use gc_undo::Record;
 use gc_undo::disks::{Release, companions, surviving_pods};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, Lookup};
+use crate::cluster::{Cluster, Lookup, map_in_parallel};
 use crate::commands::restore::urge_retaining;
 use crate::output::report::Report;
 use crate::past::print;
-use crate::volumes::mounts::pods_of;
+use crate::volumes::Holders;
 
 /// What keeps the terminating claims and volumes from going.
 #[derive(Default)]
@@ -49,10 +49,18 @@ pub(super) fn explain(
         ask_administrator(cluster, terminating, members, out);
         return obstacles;
     };
-    for record in terminating {
+    let holders = Holders::new(cluster);
+    let found = map_in_parallel(terminating, |record| {
         let is_its = |it: &&Value| it.uid() == record.uid || Volume::new(it).claim_uid() == Some(&record.uid);
-        if let Some(volume) = volumes.iter().find(is_its) {
-            obstacles.add(cluster, record, volume, members);
+        find_obstacle(cluster, record, volumes.iter().find(is_its)?, members, &holders)
+    });
+    for obstacle in found.into_iter().flatten() {
+        match obstacle {
+            Obstacle::Pods { mounted, companions } => {
+                obstacles.mounted.push(mounted);
+                obstacles.companions.extend(companions);
+            }
+            Obstacle::Danger { danger, claim } => obstacles.endangered.entry(danger).or_default().push(claim),
         }
     }
     for (danger, claims) in &obstacles.endangered {
@@ -70,8 +78,9 @@ fn ask_administrator(cluster: &Cluster, mut claims: Vec<&Record>, members: &[&Re
     let bound: Vec<&Value> =
         objects.iter().filter(|claim| VolumeClaim::new(claim).volume.is_some()).collect();
     if !bound.is_empty() {
+        let holders = Holders::in_namespaces(cluster, claims.iter().map(|claim| &*claim.id.namespace));
         let is_held = claims.iter().all(|claim| {
-            let pods = pods_of(cluster, &claim.id.namespace, &claim.id.name).unwrap_or_default();
+            let pods = holders.of(&claim.id.namespace, &claim.id.name).unwrap_or_default();
             !surviving_pods(pods, members).is_empty()
         });
         let danger =
@@ -80,32 +89,37 @@ fn ask_administrator(cluster: &Cluster, mut claims: Vec<&Record>, members: &[&Re
     }
 }
 
-impl Obstacles {
-    /// `record` is the volume or its claim.
-    fn add(&mut self, cluster: &Cluster, record: &Record, volume: &Value, members: &[&Record]) {
-        let Some(ClaimRef { namespace, name, uid: Some(_) }) = Volume::new(volume).claim else { return };
-        let shown = format!("persistentvolumeclaim/{name} -n {namespace}");
-        let claim = match cluster.look_up("", "persistentvolumeclaims", namespace, name) {
-            Lookup::Found(claim) => claim,
-            Lookup::Absent => return,
-            Lookup::Unknown => {
-                return self.endangered.entry("its claim cannot be read".into()).or_default().push(shown);
-            }
-        };
-        let needs_deletion = match Release::decide(record, volume, &claim, members, cluster.now_s()) {
-            Release::Nothing => return,
-            Release::NotYet(danger) => return self.endangered.entry(danger).or_default().push(shown),
-            Release::StopPods { needs_deletion } => needs_deletion,
-        };
-        let pods = pods_of(cluster, namespace, name).map(|pods| surviving_pods(pods, members));
-        self.companions.extend(companions(volume, &claim, pods.as_deref().unwrap_or_default()));
-        let volume = Some(volume.clone());
-        self.mounted.push(Mounted {
-            namespace: namespace.into(),
-            claim: name.into(),
-            pods,
-            volume,
-            needs_deletion,
-        });
-    }
+/// One part of [`Obstacles`].
+enum Obstacle {
+    Pods { mounted: Mounted, companions: Vec<Value> },
+    Danger { danger: String, claim: String },
+}
+
+/// `record` is the volume or its claim.
+fn find_obstacle(
+    cluster: &Cluster,
+    record: &Record,
+    volume: &Value,
+    members: &[&Record],
+    holders: &Holders<'_>,
+) -> Option<Obstacle> {
+    let Some(ClaimRef { namespace, name, uid: Some(_) }) = Volume::new(volume).claim else { return None };
+    let shown = format!("persistentvolumeclaim/{name} -n {namespace}");
+    let claim = match cluster.look_up("", "persistentvolumeclaims", namespace, name) {
+        Lookup::Found(claim) => claim,
+        Lookup::Absent => return None,
+        Lookup::Unknown => {
+            return Some(Obstacle::Danger { danger: "its claim cannot be read".into(), claim: shown });
+        }
+    };
+    let needs_deletion = match Release::decide(record, volume, &claim, members, cluster.now_s()) {
+        Release::Nothing => return None,
+        Release::NotYet(danger) => return Some(Obstacle::Danger { danger, claim: shown }),
+        Release::StopPods { needs_deletion } => needs_deletion,
+    };
+    let pods = holders.of(namespace, name).map(|pods| surviving_pods(pods, members));
+    let companions = companions(volume, &claim, pods.as_deref().unwrap_or_default());
+    let volume = Some(volume.clone());
+    let mounted = Mounted { namespace: namespace.into(), claim: name.into(), pods, volume, needs_deletion };
+    Some(Obstacle::Pods { mounted, companions })
 }

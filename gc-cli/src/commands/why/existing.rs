@@ -8,7 +8,7 @@ use gc_why::{Diagnosis, Style};
 use super::gone::Gone;
 use super::past::Past;
 use super::print::print;
-use super::undo;
+use super::undo::{self, KeptVolumes};
 use crate::cluster::ClusterView;
 use crate::output::report::Report;
 use crate::output::text::objects;
@@ -68,13 +68,14 @@ pub(super) fn print_existing(
             None => answers.push(Answer { diagnosis, object, predecessor, others: Vec::new() }),
         }
     }
+    let kept = KeptVolumes::new();
     for answer in answers {
-        answer.print(cluster, out);
+        answer.print(cluster, &kept, out);
     }
 }
 
 impl Answer<'_> {
-    fn print(&self, cluster: &ClusterView, out: &mut Report<'_>) {
+    fn print(&self, cluster: &ClusterView, kept: &KeptVolumes, out: &mut Report<'_>) {
         print(self.diagnosis, out.style.for_diagnosis(), out);
         if !self.others.is_empty() {
             let names = Vec::from_iter(self.others.iter().map(|other| cluster.target_name(&other.target)));
@@ -85,7 +86,7 @@ impl Answer<'_> {
                 &format!("The same holds for {count}, apart from name and age: {}", out.style.list(&names)),
             );
         }
-        print_predecessor(cluster, self.object, self.predecessor.as_ref(), out);
+        print_predecessor(cluster, self.object, self.predecessor.as_ref(), kept, out);
     }
 }
 
@@ -94,11 +95,12 @@ pub(super) fn print_predecessor(
     cluster: &ClusterView,
     object: &Selected,
     predecessor: Option<&Gone<'_>>,
+    kept: &KeptVolumes,
     out: &mut Report<'_>,
 ) {
     let offers_undo = predecessor.is_some_and(|gone| gone.write_as_earlier(cluster, out));
     if !offers_undo {
-        undo::name_old_disks(cluster, &object.target, out);
+        undo::name_old_disks(cluster, &object.target, kept, out);
     }
 }
 

@@ -25,7 +25,7 @@ use self::print::print;
 use crate::args::{Format, Objects};
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
-use crate::cluster::{Cluster, ClusterView};
+use crate::cluster::{Cluster, ClusterView, map_in_parallel};
 use crate::diagnosis::{diagnose_with_backlog, new_facts};
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
@@ -112,15 +112,18 @@ pub(crate) fn why(
     let living = recent.iter().filter(|object| !object.meta.being_deleted).map(|object| &object.target);
     let searched = if reads_past { Vec::from_iter(missing_targets.chain(living)) } else { Vec::new() };
     let mut past = Past::read(cluster, connection, flags.daemon.as_deref(), &searched, out.style);
-    let earlier = Vec::from_iter(selected.iter().map(|object| {
+    let earlier = map_in_parallel(selected.iter().collect(), |object| {
         let asks_journal = cluster.daemon.is_some() || has_journal && is_recent(cluster, object);
         asks_journal
             .then(|| journal::earlier_deletion(cluster, connection, &object.target, &object.meta.uid))
             .flatten()
-    }));
+    });
     let predecessors = Predecessors { past: past.as_ref(), entries: &earlier };
     match only {
-        Some(object) => print_predecessor(cluster, object, predecessors.of(cluster, 0, object).as_ref(), out),
+        Some(object) => {
+            let predecessor = predecessors.of(cluster, 0, object);
+            print_predecessor(cluster, object, predecessor.as_ref(), &undo::KeptVolumes::new(), out);
+        }
         None => print_existing(cluster, found, &selected, &predecessors, out),
     }
     undo::offer_last(cluster, &selected, out);

@@ -1,5 +1,7 @@
 //! When `why` offers `undo` for an object that exists.
 
+use std::cell::OnceCell;
+
 use gc_api::{CLAIM_FINALIZER, ObjectExt, Target, VOLUME_FINALIZER};
 use gc_claims::{ClaimPhase, VolumeClaim};
 use gc_loss::volume::{Volume, keys};
@@ -7,7 +9,7 @@ use gc_print::Command;
 use gc_undo::Record;
 use serde_json::Value;
 
-use crate::cluster::{Cluster, Lookup};
+use crate::cluster::{Cluster, Lookup, map_in_parallel};
 use crate::output::report::Report;
 use crate::select::selector::Selected;
 use crate::volumes::expiry;
@@ -35,13 +37,12 @@ pub(super) fn offer_first(cluster: &Cluster, selected: &[Selected], out: &mut Re
 fn offer_deleted_volumes(cluster: &Cluster, selected: &[Selected], out: &mut Report<'_>) {
     let claims =
         objects(selected).filter(|object| object.is("", "PersistentVolumeClaim")).map(VolumeClaim::new);
-    let mut volumes = Vec::new();
-    for name in claims.filter(|claim| claim.phase == Some(ClaimPhase::Lost)).filter_map(|claim| claim.volume)
-    {
-        if matches!(cluster.look_up("", "persistentvolumes", "", name), Lookup::Absent) {
-            volumes.push(format!("pv/{name}"));
-        }
-    }
+    let lost = claims.filter(|claim| claim.phase == Some(ClaimPhase::Lost)).filter_map(|claim| claim.volume);
+    let absent = map_in_parallel(lost.collect(), |name| {
+        matches!(cluster.look_up("", "persistentvolumes", "", name), Lookup::Absent)
+            .then(|| format!("pv/{name}"))
+    });
+    let volumes = Vec::from_iter(absent.into_iter().flatten());
     if !volumes.is_empty() {
         let text = "The volume was deleted, but its disk may still exist. To get it back, keep the claim, and run at once:";
         out.advise(text, Command::plugin("undo").words(volumes));
@@ -94,8 +95,11 @@ pub(super) fn can_have_old_disks(target: &Target) -> bool {
     ["namespaces", "persistentvolumeclaims"].contains(&&*target.resource.to_string())
 }
 
+/// The volumes in the trash. They are listed once, if an answer needs them.
+pub(super) type KeptVolumes = OnceCell<Vec<Value>>;
+
 /// A claim or a namespace that a sync has made again looks healthy, while its old disks expire.
-pub(super) fn name_old_disks(cluster: &Cluster, target: &Target, out: &mut Report<'_>) {
+pub(super) fn name_old_disks(cluster: &Cluster, target: &Target, kept: &KeptVolumes, out: &mut Report<'_>) {
     let (namespace, claim) = match &*target.resource.to_string() {
         "namespaces" => (&target.name, None),
         "persistentvolumeclaims" => (&target.namespace, Some(&target.name)),
@@ -103,7 +107,7 @@ pub(super) fn name_old_disks(cluster: &Cluster, target: &Target, out: &mut Repor
     };
     // The answer is complete without this, and a tenant may not list volumes.
     let path = format!("/api/v1/persistentvolumes?labelSelector={}%3Dkept&resourceVersion=0", keys::LABEL);
-    let objects = cluster.list_objects(&path).unwrap_or_default();
+    let objects = kept.get_or_init(|| cluster.list_objects(&path).unwrap_or_default());
     let mut volumes = Vec::from_iter(objects.iter().map(Volume::new));
     volumes.retain(|volume| {
         volume

@@ -6,10 +6,10 @@ use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_print::{Command, Renderer};
 
-use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::port_forward::{self, ForwardError, PortForward, TRASH_LABEL};
+use crate::cluster::{Cluster, both};
 use crate::output::failure::Failure;
 
 /// The default of gc-daemon's `--trash-key-secret`, and the Secret of a release with the usual name.
@@ -20,7 +20,17 @@ const OTHER_WAYS: &str = "or name its address or a copy of its directory with --
 
 /// `None` if nothing points to a trash.
 pub(super) fn find(cluster: &Cluster, connection: &Connection) -> Result<Option<Daemon>, Failure> {
-    let not_found = match port_forward::find_labelled(cluster, connection, TRASH_LABEL) {
+    // Most clusters have no trash, and it takes all of these searches to show that.
+    let ((own_pod, collector), stopped) = both(
+        || {
+            both(
+                || port_forward::find_labelled(cluster, connection, TRASH_LABEL),
+                || port_forward::find(cluster, connection),
+            )
+        },
+        || why_not_running(cluster, connection),
+    );
+    let not_found = match own_pod {
         Ok(pod) => {
             let forward = PortForward::to(&pod, connection, 0, Stdio::inherit()).map_err(|error| {
                 Failure::of(error).hint(format!(
@@ -33,14 +43,14 @@ pub(super) fn find(cluster: &Cluster, connection: &Connection) -> Result<Option<
         Err(error) => error,
     };
     // A collector can have the trash too.
-    if let Some(daemon) = Daemon::reach_quietly(cluster, connection)
+    if let Some(daemon) = collector.ok().and_then(|pod| Daemon::in_pod_quietly(&pod, connection))
         && daemon.flag("trash-dir").is_some_and(|directory| !directory.is_empty())
     {
         return Ok(Some(daemon));
     }
     match not_found {
         ForwardError::PodsNotServed => Ok(None),
-        ForwardError::NotRunning { .. } => why_not_running(cluster, connection).map_or(Ok(None), Err),
+        ForwardError::NotRunning { .. } => stopped.map_or(Ok(None), Err),
         ForwardError::Search(Error::Status(status)) if status.code == 403 => {
             Err(Failure::hidden("you may not list the pods in which it would run"))
         }
@@ -61,14 +71,17 @@ fn why_not_running(cluster: &Cluster, connection: &Connection) -> Option<Failure
         );
     }
     let (namespace, name) = DEFAULT_KEY_SECRET.split_once('/')?;
-    let remains =
-        if exists(cluster, "admissionregistration.k8s.io", "validatingadmissionpolicies", "", POLICY) {
-            format!("its admission policy {POLICY}")
-        } else if exists(cluster, "", "secrets", namespace, name) {
-            format!("its key in the Secret {DEFAULT_KEY_SECRET}")
-        } else {
-            return None;
-        };
+    let (has_policy, has_key) = both(
+        || exists(cluster, "admissionregistration.k8s.io", "validatingadmissionpolicies", "", POLICY),
+        || exists(cluster, "", "secrets", namespace, name),
+    );
+    let remains = if has_policy {
+        format!("its admission policy {POLICY}")
+    } else if has_key {
+        format!("its key in the Secret {DEFAULT_KEY_SECRET}")
+    } else {
+        return None;
+    };
     let failure = Failure::new(format!("{remains} exists, but no pod of it was found"));
     Some(failure.hint(
         "if it runs elsewhere or was deleted, name its address or a copy of its directory with --trash",

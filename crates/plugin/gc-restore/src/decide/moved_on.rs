@@ -1,7 +1,7 @@
 //! An application that has gone on without its rescued disks or workloads. A pod that restarts on its old disk follows
 //! the running master, even an empty one, and an old primary does not know that it was replaced.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, claims_of};
@@ -49,9 +49,18 @@ fn objection_to_newer_disks(view: &View<'_>, item: &Item) -> Option<Objection> {
         return None;
     }
     let mut applications = view.applications_of(&item.key).map(|(key, _)| key).chain([&item.key]);
-    let newer =
-        applications.find_map(|application| claims_on_newer_disks(view, application).first().copied())?;
-    Some(Objection::ClaimIsNewer(newer.clone()))
+    applications
+        .find_map(|application| first_claim_on_newer_disk(view, application))
+        .map(Objection::ClaimIsNewer)
+}
+
+fn first_claim_on_newer_disk(view: &View<'_>, application: &Key) -> Option<Key> {
+    if let Some(known) = view.newer_claims.borrow().get(application) {
+        return known.clone();
+    }
+    let first = claims_on_newer_disks(view, application).first().copied().cloned();
+    view.newer_claims.borrow_mut().insert(application.clone(), first.clone());
+    first
 }
 
 /// Why `--replace` leaves a claim alone. A snapshot needs a bound claim, and running pods would be faster.
@@ -59,7 +68,8 @@ pub(crate) fn objection_to_replacing(view: &View<'_>, item: &Item) -> Option<Obj
     if item.key.kind() != CLAIM || view.options.declines_snapshots {
         return None;
     }
-    objection(view, item).or_else(|| running(view, &item.key).next().cloned().map(Objection::ApplicationRuns))
+    objection(view, item)
+        .or_else(|| running(view, [&item.key]).next().cloned().map(Objection::ApplicationRuns))
 }
 
 /// Why a claim is not created from its snapshot.
@@ -109,10 +119,14 @@ fn is_stopped(application: &Value) -> bool {
         && application.number("status.replicas") == 0
 }
 
-/// The applications with several disks that keep data in `claim`, and are not known to be stopped.
-pub(crate) fn running<'a>(view: &View<'a>, claim: &Key) -> impl Iterator<Item = &'a Key> {
+/// The applications with several disks that keep data in one of `claims`, and are not known to be stopped.
+pub(crate) fn running<'a, 'c>(
+    view: &View<'a>,
+    claims: impl IntoIterator<Item = &'c Key>,
+) -> impl Iterator<Item = &'a Key> {
+    let applications = BTreeMap::from_iter(claims.into_iter().flat_map(|claim| view.applications_of(claim)));
     let running =
-        view.applications_of(claim).filter(|(key, claims)| 1 < claims.len() && runs(view, key, claims));
+        applications.into_iter().filter(|(key, claims)| 1 < claims.len() && runs(view, key, claims));
     running.map(|(key, _)| key)
 }
 

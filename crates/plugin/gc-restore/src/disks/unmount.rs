@@ -29,7 +29,7 @@ pub struct Mounted {
     pub namespace: String,
     /// Its name.
     pub claim: String,
-    /// The pods that [hold](holds_claim) it, or `None` if they cannot be listed. Those without a controller must have
+    /// The pods that [hold](held_claims) it, or `None` if they cannot be listed. Those without a controller must have
     /// been saved.
     pub pods: Option<Vec<Value>>,
     /// Its whole volume. `None` if that is reserved already, so that any new claim of this name gets it.
@@ -109,10 +109,13 @@ enum Stop {
     DeletePods,
 }
 
-/// Whether a whole pod keeps this claim from going, and has to be stopped.
-pub fn holds_claim(pod: &Value, claim: &str) -> bool {
+/// The claims that cannot go because of this pod. A terminating pod stops by itself.
+pub fn held_claims(pod: &Value) -> BTreeSet<String> {
     let is_scheduled = pod["spec"]["nodeName"].is_string();
-    is_scheduled && !pod.is_terminating() && claims_of(pod).iter().any(|used| used.claim == claim)
+    if !is_scheduled || pod.is_terminating() {
+        return BTreeSet::new();
+    }
+    claims_of(pod).into_iter().map(|used| used.claim.to_string()).collect()
 }
 
 /// Whether this StatefulSet can be scaled to 0 without letting any claim go.

@@ -1,6 +1,7 @@
 //! The saved and the live objects side by side, and what has become of each owner.
 
-use std::collections::BTreeSet;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
@@ -32,6 +33,8 @@ pub(crate) struct View<'a> {
     /// The members of rollouts that are restored only because their workload is yet to be created. They get no owner
     /// from the restore, because its controller adopts them.
     pub(crate) adoptees: BTreeSet<usize>,
+    /// For each application that was examined, one of its claims with a newer disk. Each of its claims asks for that.
+    pub(crate) newer_claims: RefCell<BTreeMap<Key, Option<Key>>>,
     /// The live objects that will be deleted whatever the restore does.
     going: BTreeSet<&'a Key>,
     /// The same, and those that a garbage collector may delete until their owner references are repaired.
@@ -66,9 +69,19 @@ impl<'a> View<'a> {
             going.contains(&item.key) && item.key.kind() != VOLUME && still_terminating(live, item).is_none()
         };
         let still_deleting = archive.items.iter().find(is_deleting).map(|item| &item.key);
-        let adoptees = BTreeSet::new();
-        let mut view =
-            View { archive, order, live, options, skips, still_deleting, adoptees, going, at_risk };
+        let (adoptees, newer_claims) = Default::default();
+        let mut view = View {
+            archive,
+            order,
+            live,
+            options,
+            skips,
+            still_deleting,
+            adoptees,
+            newer_claims,
+            going,
+            at_risk,
+        };
         view.include_members();
         for (index, item) in archive.items.iter().enumerate() {
             if let Some(skip) = view.left_to_operator(item) {
@@ -86,8 +99,19 @@ impl<'a> View<'a> {
         options: &'a Options,
         skips: Vec<Option<Skip>>,
     ) -> View<'a> {
-        let (adoptees, going, at_risk) = Default::default();
-        View { archive, order, live, options, skips, still_deleting: None, adoptees, going, at_risk }
+        let (adoptees, newer_claims, going, at_risk) = Default::default();
+        View {
+            archive,
+            order,
+            live,
+            options,
+            skips,
+            still_deleting: None,
+            adoptees,
+            newer_claims,
+            going,
+            at_risk,
+        }
     }
 
     /// Whether no live object is about to be deleted, and no rollout is being restored.

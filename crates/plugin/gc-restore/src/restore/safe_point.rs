@@ -113,9 +113,15 @@ impl Restore {
         self.view().applications_of(claim).flat_map(|(_, claims)| claims).collect()
     }
 
-    /// The running applications that would get the disk of this claim.
-    pub fn running_with(&self, claim: &Key) -> Vec<&Key> {
-        moved_on::running(&self.view(), claim).collect()
+    /// The running applications that would get the disk of one of these claims.
+    pub fn running_with<'c>(&self, claims: impl IntoIterator<Item = &'c Key>) -> Vec<&Key> {
+        moved_on::running(&self.view(), claims).collect()
+    }
+
+    /// All claims of the applications in [`Restore::running_with`].
+    pub fn claims_of_running<'c>(&self, claims: impl IntoIterator<Item = &'c Key>) -> BTreeSet<&Key> {
+        let applications = self.running_with(claims).into_iter();
+        applications.filter_map(|application| self.order.receivers.get(application)).flatten().collect()
     }
 
     /// The namespaces in which a saved claim has a retained volume or a safe point that only the user ends.

@@ -10,7 +10,7 @@ use gc_print::Command;
 use serde_json::Value;
 
 use crate::args::Format;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::commands::delete::Flags;
 use crate::driver::Sender;
 use crate::output::failure::Failure;
@@ -18,7 +18,7 @@ use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::safe_point::{self, Disk, State, claim_names};
-use crate::volumes::mounts::pods_of;
+use crate::volumes::Holders;
 
 /// How long the snapshots may take without `--timeout`.
 const SNAPSHOTS_WITHIN: Duration = Duration::from_secs(300);
@@ -34,10 +34,13 @@ pub(crate) struct Exposed {
 impl Exposed {
     pub(super) fn find(cluster: &Cluster, reach: &Reach, pairs: &[Pair<'_>]) -> Result<Exposed, Failure> {
         let mut exposed = Exposed::default();
-        for Pair { volume, claim } in pairs {
+        let holders = Holders::new(cluster);
+        let found = map_in_parallel(pairs.iter().collect(), |Pair { volume, claim }| {
             // No snapshot can be taken of a terminating claim.
-            let Some(claim) = claim.filter(|claim| !claim.is_terminating()) else { continue };
-            let erasers = reach.erasers_of(claim, || pods_of(cluster, claim.namespace(), claim.name()));
+            let claim = claim.filter(|claim| !claim.is_terminating())?;
+            Some((volume, claim, reach.erasers_of(claim, || holders.of(claim.namespace(), claim.name()))))
+        });
+        for (volume, claim, erasers) in found.into_iter().flatten() {
             if !erasers.is_empty() {
                 exposed.erasers.extend(erasers.iter().map(|eraser| eraser.shown(&cluster.namespace)));
                 exposed.disks.push(Disk::new(claim.namespace(), claim.name(), Value::clone(volume)));

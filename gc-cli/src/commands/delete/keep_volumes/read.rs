@@ -10,7 +10,7 @@ use gc_loss::volume::{Volume, bound_claim};
 use serde_json::Value;
 
 use super::print::name_of;
-use crate::cluster::{Cluster, ClusterView, Lookup};
+use crate::cluster::{Cluster, ClusterView, Lookup, map_in_parallel};
 use crate::output::failure::Failure;
 
 /// The refusal if the promise of `--keep-volumes` cannot be kept. No other flag overrides it.
@@ -30,15 +30,20 @@ pub(super) fn storage(cluster: &mut ClusterView, rules: &KeepVolumes) -> Result<
     let Some(claims) = cluster.built_in("", "persistentvolumeclaims").cloned() else { return Ok(storage) };
     let of_volumes = storage.volumes.iter().filter_map(|volume| Some(Volume::new(volume).claim?.namespace));
     let of_volumes: BTreeSet<String> = of_volumes.map(String::from).collect();
-    for namespace in rules.reach.namespaces.union(&of_volumes) {
-        match cluster.client.list_objects(&claims, namespace, &mut |claim| storage.claims.push(claim)) {
+    let namespaces = Vec::from_iter(rules.reach.namespaces.union(&of_volumes));
+    let lists = map_in_parallel(namespaces.clone(), |namespace| {
+        let mut listed = Vec::new();
+        cluster.client.list_objects(&claims, namespace, &mut |claim| listed.push(claim)).map(|()| listed)
+    });
+    for (namespace, listed) in namespaces.into_iter().zip(lists) {
+        match listed {
             Err(error) if is_denied(&error) => {
                 return Err(cannot_keep(
                     &format!("the claims in the namespace {namespace}"),
                     "you may not list them",
                 ));
             }
-            listed => listed?,
+            listed => storage.claims.extend(listed?),
         }
     }
     storage.claims.iter().for_each(|claim| cluster.observe_object(&claims, claim));
@@ -63,8 +68,9 @@ pub(super) fn terminating_namespaces(cluster: &Cluster, storage: &Storage) -> Na
     let mut namespaces = Namespaces::default();
     let Some(resource) = cluster.built_in("", "namespaces") else { return namespaces };
     let names: BTreeSet<&str> = storage.claims.iter().map(Value::namespace).collect();
-    for name in names {
-        match cluster.client.read(resource, "", name) {
+    let reads = map_in_parallel(Vec::from_iter(&names), |name| cluster.client.read(resource, "", name));
+    for (name, read) in names.into_iter().zip(reads) {
+        match read {
             Ok(namespace) if !namespace.being_deleted => {}
             Ok(_) => _ = namespaces.terminating.insert(name.into()),
             Err(Error::Status(status)) if status.proves_absent(resource, name) => {
@@ -89,8 +95,9 @@ fn add_new_volumes(cluster: &Cluster, storage: &mut Storage) {
     let named: BTreeSet<&str> =
         storage.claims.iter().filter_map(|claim| VolumeClaim::new(claim).volume).collect();
     let mut new = Vec::new();
-    for name in named.difference(&listed) {
-        match cluster.look_up("", "persistentvolumes", "", name) {
+    let unlisted = named.difference(&listed).collect();
+    for read in map_in_parallel(unlisted, |name| cluster.look_up("", "persistentvolumes", "", name)) {
+        match read {
             Lookup::Found(volume) => new.push(volume),
             // The failed read is recorded, and its claim counts as one whose volume is not retained.
             Lookup::Absent | Lookup::Unknown => {}

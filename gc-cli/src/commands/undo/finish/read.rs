@@ -5,9 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use gc_client::Error;
 use gc_restore::finish::{Disk, Facts, Scope, can_have_operator};
-use serde_json::Value;
 
-use super::owners::read_whole_owner;
+use super::owners::with_owners;
 use super::syncs::{self, Advice};
 use crate::cluster::{Cluster, send_in_parallel};
 use crate::commands::undo::flags::Flags;
@@ -67,8 +66,7 @@ pub(super) fn read_claims(cluster: &Cluster, facts: &mut Facts, disks: &[&Disk])
             staying_namespaces.extend((!namespace.being_deleted).then(|| namespace.name.to_owned()));
         })?;
     }
-    let read = |reference: &Value, namespace: &str| read_whole_owner(cluster, reference, namespace);
-    facts.find_endangered_claims(disks, &staying_namespaces, &read)?;
+    with_owners(cluster, |read_owner| facts.find_endangered_claims(disks, &staying_namespaces, read_owner))?;
     facts.staying_namespaces = staying_namespaces;
     let mut namespaces = facts.namespaces_of_operators(disks);
     namespaces.retain(|namespace| may_have_terminating_resource(cluster, namespace));

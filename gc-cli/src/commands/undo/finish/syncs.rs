@@ -2,16 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_api::json::Json;
 use gc_api::{ObjectExt, Reference};
 use gc_client::{Error, ListQuery};
 use gc_deployers::sync::deployers_of;
 use gc_deployers::wanted::is_managed;
-use gc_restore::finish::{Facts, Scope};
+use gc_restore::finish::{Facts, ReadOwner, Scope};
 use serde_json::Value;
 
-use super::owners::read_whole_owner;
-use crate::cluster::Cluster;
+use super::owners::with_owners;
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::syncs::Syncs;
@@ -34,10 +33,12 @@ pub(super) fn read(cluster: &Cluster, scope: &Scope, facts: &mut Facts) -> Resul
     let names = subjects.iter().map(|subject| subject.object.namespace().to_owned()).collect();
     let sets = cluster.list_in("apps", "statefulsets", &names)?;
     let namespaces = read_namespaces(cluster, &names)?;
-    let mut owners = BTreeMap::new();
+    let users = Vec::from_iter(subjects.iter().map(|subject| facts.users_of(&subject.object, &sets)));
+    let families: Vec<Vec<Value>> = with_owners(cluster, |read_owner| {
+        users.iter().map(|users| add_owners(users.clone(), read_owner)).collect()
+    })?;
     let mut advice = Advice::default();
-    for subject in subjects {
-        let mut objects = with_owners(cluster, facts.users_of(&subject.object, &sets), &mut owners)?;
+    for (subject, mut objects) in subjects.into_iter().zip(families) {
         objects.extend(namespaces.iter().find(|it| it.name() == subject.object.namespace()).cloned());
         let named = objects.iter().filter(|object| is_managed(object)).flat_map(deployers_of).collect();
         let syncs =
@@ -61,31 +62,26 @@ pub(super) fn read(cluster: &Cluster, scope: &Scope, facts: &mut Facts) -> Resul
 fn read_namespaces(cluster: &Cluster, names: &BTreeSet<String>) -> Result<Vec<Value>, Error> {
     let mut found = Vec::new();
     let Some(resource) = cluster.built_in("", "namespaces") else { return Ok(found) };
-    for name in names {
-        cluster
-            .client
-            .list_selected(resource, ListQuery { name, ..ListQuery::default() }, &mut |it| found.push(it))?;
+    let lists = map_in_parallel(names.iter().collect(), |name| {
+        let mut listed = Vec::new();
+        let query = ListQuery { name, ..ListQuery::default() };
+        cluster.client.list_selected(resource, query, &mut |it| listed.push(it)).map(|_| listed)
+    });
+    for listed in lists {
+        found.extend(listed?);
     }
     Ok(found)
 }
 
-/// Adds the owners at any depth. `known` has those that were read, by their UIDs.
-fn with_owners(
-    cluster: &Cluster,
-    mut open: Vec<Value>,
-    known: &mut BTreeMap<String, Option<Value>>,
-) -> Result<Vec<Value>, Error> {
+/// Adds the owners at any depth.
+fn add_owners(mut open: Vec<Value>, read_owner: ReadOwner<'_, Error>) -> Result<Vec<Value>, Error> {
     let mut reached = Vec::new();
     while let Some(object) = open.pop() {
         if reached.contains(&object) {
             continue;
         }
         for owner in object.owners() {
-            let uid = owner.text("uid");
-            if !known.contains_key(uid) {
-                known.insert(uid.into(), read_whole_owner(cluster, owner, object.namespace())?);
-            }
-            open.extend(known.get(uid).cloned().flatten());
+            open.extend(read_owner(owner, object.namespace())?);
         }
         reached.push(object);
     }

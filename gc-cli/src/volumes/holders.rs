@@ -1,0 +1,53 @@
+//! Finds the pods that mount claims, with one list for each namespace.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gc_restore::unmount::held_claims;
+use serde_json::Value;
+
+use crate::cluster::{Cluster, SharedReads, send_in_parallel};
+
+/// The pods of one namespace, by the names of their claims.
+type PodsByClaim = BTreeMap<String, Vec<Value>>;
+
+/// The pods that mount claims, and are not terminating. It lists no namespace twice, so each decision needs a new one.
+pub(crate) struct Holders<'a> {
+    cluster: &'a Cluster,
+    namespaces: SharedReads<Option<PodsByClaim>>,
+}
+
+impl<'a> Holders<'a> {
+    /// Lists each namespace when it is first needed.
+    pub(crate) fn new(cluster: &'a Cluster) -> Holders<'a> {
+        Holders { cluster, namespaces: SharedReads::new() }
+    }
+
+    /// Lists these namespaces now, in parallel.
+    pub(crate) fn in_namespaces<'n>(
+        cluster: &'a Cluster,
+        names: impl Iterator<Item = &'n str>,
+    ) -> Holders<'a> {
+        let holders = Holders::new(cluster);
+        send_in_parallel(Vec::from_iter(BTreeSet::from_iter(names)), |name| {
+            holders.namespaces.get(name, || holders.list(name));
+        });
+        holders
+    }
+
+    /// `None` if the pods cannot be listed.
+    pub(crate) fn of(&self, namespace: &str, claim: &str) -> Option<Vec<Value>> {
+        let listed = self.namespaces.get(namespace, || self.list(namespace));
+        Some(Option::as_ref(&listed)?.get(claim).cloned().unwrap_or_default())
+    }
+
+    fn list(&self, namespace: &str) -> Option<PodsByClaim> {
+        let resource = self.cluster.built_in("", "pods")?;
+        let mut pods = PodsByClaim::new();
+        let listed = self.cluster.client.list_objects(resource, namespace, &mut |pod| {
+            for claim in held_claims(&pod) {
+                pods.entry(claim).or_default().push(pod.clone());
+            }
+        });
+        self.cluster.noting(resource, listed).map(|()| pods)
+    }
+}
