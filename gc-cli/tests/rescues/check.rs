@@ -136,7 +136,14 @@ impl World {
         }
         for disk in output.items("disks").iter().filter(|disk| disk["cut"] == true) {
             let Some(snapshot) = SNAPSHOT.get(server, disk.text("snapshot")) else { continue };
-            match self.copies.get(snapshot.text("status.boundVolumeSnapshotContentName")) {
+            let content = snapshot.text("status.boundVolumeSnapshotContentName");
+            let account = output.items("claims").iter().find(|account| account["name"] == disk["claim"]);
+            let is_doubted = account.is_some_and(|it| ["InDoubt", "Lost"].contains(&it.text("state")));
+            match self.copies.get(content) {
+                // `cut` is about the safe point. What has become of the disk since is in the state of its claim.
+                None if self.dead_copies.contains(content) && is_doubted => {
+                    self.check.reached.insert(Situation::DoubtedDeadSnapshot);
+                }
                 None => untrue.push(format!("NotCut: {disk}")),
                 Some(copy)
                     if !self.check.has_reinstalled

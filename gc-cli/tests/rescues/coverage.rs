@@ -24,6 +24,8 @@ pub enum Situation {
     SnapshotsDeleted,
     /// The ending has doubted a disk that the driver was still destroying.
     DoubtedDeletionInFlight,
+    /// The same, and its snapshot had died with it. One test of its own reaches this, so it is not in [`ALL`].
+    DoubtedDeadSnapshot,
     /// A user's own snapshot has come back, and has its earlier policy.
     OwnSnapshotReturned,
     /// The claim of a lost disk was made from it.

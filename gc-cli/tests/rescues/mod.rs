@@ -33,8 +33,12 @@ mod world;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
+use gc_tests::random::Random;
+
+use self::coverage::Situation;
+use self::setup::{LateStart, Setup};
 use self::stories::Story;
-use self::user::Ending;
+use self::user::{Ending, User};
 
 /// The commands sleep most of the time.
 const THREADS: usize = 64;
@@ -132,4 +136,22 @@ fn x10_no_prune_lets_an_application_start_unplanned() {
 fn x10_no_prune_after_finishing_destroys_a_disk() {
     let seeds = chosen_seeds().unwrap_or_else(|| (0..20).collect());
     assert_all_pass(&in_parallel(&seeds, |seed| pruning::play(*seed)));
+}
+
+#[test]
+fn x10_snapshot_that_dies_with_its_disk_is_doubted() {
+    let seed = 700_197;
+    let mut random = Random::new(seed);
+    let mut setup = Setup::new(&mut random).with_late_start(&mut random);
+    setup.late_start = Some(LateStart {
+        are_all_claims_gone: false,
+        driver_requests: usize::MAX,
+        ends_after_snapshot: true,
+    });
+    let mut user = User::new(seed, setup, random);
+    user.have_accident();
+    user.shell.gc(&user.rescue.clone(), None);
+    let ending = user.end();
+    assert!(ending.violations.is_empty(), "{}{:?}", ending.story, ending.violations);
+    assert!(ending.reached.contains(&Situation::DoubtedDeadSnapshot), "{}", ending.story);
 }

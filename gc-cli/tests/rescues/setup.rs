@@ -42,6 +42,8 @@ pub struct LateStart {
     pub are_all_claims_gone: bool,
     /// For how many requests of the plugin the driver works on a deletion.
     pub driver_requests: usize,
+    /// Whether the deletion ends right after a snapshot of the disk, at the latest.
+    pub ends_after_snapshot: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -126,6 +128,7 @@ impl Setup {
         let late_start = LateStart {
             are_all_claims_gone: random.below(2) == 0,
             driver_requests: random.below(requests_max),
+            ends_after_snapshot: false,
         };
         Setup {
             accident: *random.pick(&[Accident::Namespace, Accident::Application]).unwrap(),

@@ -88,6 +88,9 @@ impl World {
         if is_ready {
             self.copies.insert(name.clone(), Backup { disk: disk.into(), rows: self.disks[disk].clone() });
             status["snapshotHandle"] = name.as_str().into();
+            if self.setup.late_start.is_some_and(|late| late.ends_after_snapshot) {
+                self.deletions_in_flight.entry(disk.into()).and_modify(|requests_left| *requests_left = 1);
+            }
             if self.setup.snapshots == Snapshots::Failing && snapshot["status"]["error"].is_object() {
                 self.check.reached.insert(Situation::LateCut);
             }

@@ -106,6 +106,8 @@ impl World {
     fn erase(&mut self, volume: &str) {
         self.disks.remove(volume);
         if self.setup.snapshots_die_with_volume {
+            let own = self.copies.iter().filter(|(_, copy)| copy.disk == volume);
+            self.dead_copies.extend(own.map(|(name, _)| name.clone()));
             self.copies.retain(|_, copy| copy.disk != volume);
         }
     }

@@ -99,7 +99,11 @@ impl Story {
             }
             Story::DeletionInFlight => Setup {
                 accident: Accident::Application,
-                late_start: Some(LateStart { are_all_claims_gone: true, driver_requests: usize::MAX }),
+                late_start: Some(LateStart {
+                    are_all_claims_gone: true,
+                    driver_requests: usize::MAX,
+                    ends_after_snapshot: false,
+                }),
                 ..REPLICAS
             },
             Story::UnlistedPods => Setup { is_custom: true, wipes_in_finalizer: true, ..REPLICAS },

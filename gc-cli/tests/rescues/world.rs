@@ -28,6 +28,8 @@ pub struct World {
     pub disks: BTreeMap<String, Rows>,
     /// By the name of their content.
     pub copies: BTreeMap<String, Backup>,
+    /// The names of the copies that were cut, and have died with their disks.
+    pub dead_copies: BTreeSet<String>,
     pub operator: Operator,
     pub sync: Option<Sync>,
     pub check: Check,
@@ -75,6 +77,7 @@ impl World {
             setup,
             disks: BTreeMap::new(),
             copies: BTreeMap::new(),
+            dead_copies: BTreeSet::new(),
             operator: Operator::default(),
             sync: None,
             check: Check::default(),
