@@ -1,6 +1,9 @@
 //! `cargo xtask bench-delete --commands`: the time, requests and bytes of the plugin's commands, each beside the closest
 //! command of kubectl. "Far" is a link with a round trip of 60 ms and 50 Mbit/s.
 
+mod applications;
+
+use std::env;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -69,30 +72,20 @@ struct Bench<'a> {
 
 /// Prints the table. Fails if an answer is wrong.
 pub fn run(binaries: Binaries, cli: &Path, dir: &RunDir) -> Result<bool> {
-    let kubectl = binaries.path(Program::Kubectl);
-    let rig = Rig::start_with(binaries, Extras { audit_policy: Some(AUDIT), ..Extras::default() })?;
-    let _controllers = start_controllers(&rig, "namespace,serviceaccount", dir.path())?;
-    let bench = Bench {
-        rig: &rig,
-        loader: Loader::new(&rig.admin_kubeconfig())?,
-        dir,
-        cli: std::path::absolute(cli).unwrap_or_else(|_| cli.into()),
-        kubectl,
-        traffic: Arc::default(),
-        near: dir.file("near.kubeconfig"),
-        far: dir.file("far.kubeconfig"),
-    };
-    for (file, bits_per_second, round_trip_ms) in [(&bench.near, 1e12, 0), (&bench.far, 5e7, 60)] {
-        let round_trip = Duration::from_millis(round_trip_ms);
-        let link =
-            slow_link::start_counting(rig.address(), bits_per_second, round_trip, bench.traffic.clone())?;
-        kubeconfig::redirect(&rig.admin_kubeconfig(), file, link)?;
-    }
     println!(
         "| Case | First output | Time | CPU | Memory | Requests | Bytes | kubectl: time | Requests | Bytes |"
     );
     println!("|---|---|---|---|---|---|---|---|---|---|");
-    bench.warm_kubectl()?;
+    without_collector(binaries.clone(), cli, dir)?;
+    applications::run(binaries, cli, dir)?;
+    Ok(true)
+}
+
+/// A garbage collector would delete the objects of some of these rows.
+fn without_collector(binaries: Binaries, cli: &Path, dir: &RunDir) -> Result<()> {
+    let rig = Rig::start_with(binaries, Extras { audit_policy: Some(AUDIT), ..Extras::default() })?;
+    let _controllers = start_controllers(&rig, "namespace,serviceaccount", dir.path())?;
+    let bench = Bench::new(&rig, cli, dir)?;
     bench.questions()?;
     bench.changes()?;
     bench.large_secrets()?;
@@ -103,11 +96,31 @@ pub fn run(binaries: Binaries, cli: &Path, dir: &RunDir) -> Result<bool> {
     }
     bench.neighbors(0..50)?;
     bench.neighbors(50..500)?;
-    bench.definitions()?;
-    Ok(true)
+    bench.definitions()
 }
 
-impl Bench<'_> {
+impl<'a> Bench<'a> {
+    fn new(rig: &'a Rig, cli: &Path, dir: &'a RunDir) -> Result<Bench<'a>> {
+        let bench = Bench {
+            rig,
+            loader: Loader::new(&rig.admin_kubeconfig())?,
+            dir,
+            cli: std::path::absolute(cli).unwrap_or_else(|_| cli.into()),
+            kubectl: rig.binaries().path(Program::Kubectl),
+            traffic: Arc::default(),
+            near: dir.file("near.kubeconfig"),
+            far: dir.file("far.kubeconfig"),
+        };
+        for (file, bits_per_second, round_trip_ms) in [(&bench.near, 1e12, 0), (&bench.far, 5e7, 60)] {
+            let round_trip = Duration::from_millis(round_trip_ms);
+            let link =
+                slow_link::start_counting(rig.address(), bits_per_second, round_trip, bench.traffic.clone())?;
+            kubeconfig::redirect(&rig.admin_kubeconfig(), file, link)?;
+        }
+        bench.warm_kubectl()?;
+        Ok(bench)
+    }
+
     fn questions(&self) -> Result<()> {
         let (api, maps) = (self.rig.api(), kinds::config_map());
         api.create_namespace("shop")?;
@@ -338,11 +351,16 @@ impl Bench<'_> {
     }
 
     fn compare(&self, row: &Row<'_>) -> Result<()> {
+        self.compare_with(&self.kubectl, row)
+    }
+
+    /// `peer` runs in place of kubectl.
+    fn compare_with(&self, peer: &Path, row: &Row<'_>) -> Result<()> {
         let ours = self.measure(&self.cli, row.link, row.plugin)?;
         ensure(TIME_MAX <= ours.time || ours.output.contains(row.expected), || {
             format!("{}: expected {:?}\n{}", row.plugin, row.expected, ours.output)
         })?;
-        let theirs = self.measure(&self.kubectl, row.link, row.kubectl)?;
+        let theirs = self.measure(peer, row.link, row.kubectl)?;
         let is_refused = theirs.output.lines().any(|it| it.starts_with("error") || it.starts_with("Error"));
         ensure(!is_refused || theirs.output.contains("timed out"), || {
             format!("kubectl {}: {}", row.kubectl, theirs.output)
@@ -367,6 +385,11 @@ impl Bench<'_> {
         let mut command = Command::new(program);
         command.args(arguments.split(' ')).current_dir(self.dir.path()).env("HOME", self.dir.path());
         command.env("KUBECONFIG", if matches!(link, Link::Far) { &self.far } else { &self.near });
+        // The plugin runs kubectl for `-k`.
+        let inherited = env::var_os("PATH").unwrap_or_default();
+        let directories =
+            self.kubectl.parent().map(Path::to_owned).into_iter().chain(env::split_paths(&inherited));
+        command.env("PATH", env::join_paths(directories).unwrap_or_default());
         let log = self.dir.write("command.log", "")?;
         let earlier_requests = count_requests(self.rig)?;
         let earlier_bytes = self.traffic.bytes.load(Ordering::Relaxed);

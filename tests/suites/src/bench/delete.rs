@@ -59,8 +59,11 @@ pub struct Flags {
 /// Prints the times. Returns whether the plugin meets the goal.
 pub fn run(flags: &Flags) -> Result<bool> {
     let cli = flags.cli.clone().map_or_else(build_release_cli, Ok)?;
-    let binaries =
-        rig::binaries_of(&Default::default(), &[Program::Kubectl, Program::KubeControllerManager])?;
+    let mut programs = vec![Program::Kubectl, Program::KubeControllerManager];
+    if flags.commands {
+        programs.extend([Program::Provisioner, Program::SnapshotController]);
+    }
+    let binaries = rig::binaries_of(&Default::default(), &programs)?;
     let (kubectl, dir) = (binaries.path(Program::Kubectl), RunDir::new("gc-bench-delete")?);
     if flags.commands {
         return beside_kubectl::run(binaries, &cli, &dir);

@@ -137,6 +137,10 @@ pub fn is_deletion_refused(object: &Value) -> bool {
 fn refused(archive: &Archive, live: &Live) -> Vec<(usize, HoldFinding)> {
     let is_refused = |key: &Key| live.object(key).is_some_and(is_deletion_refused);
     let mut failures = Vec::new();
+    // A refusal is rare, and the walk through the owners of every item takes quadratic time for a chain.
+    if !archive.items.iter().any(|item| is_refused(&item.key)) {
+        return failures;
+    }
     for (index, item) in archive.items.iter().enumerate() {
         if is_refused(&item.key) {
             failures.push((index, HoldFinding::DeletionRefused));
