@@ -10,7 +10,7 @@ mod tls;
 mod watch;
 pub mod wire;
 
-pub use api::discovery::{Get, NamedDiscovery, ResourceNames, discover, discover_with};
+pub use api::discovery::{Get, ResourceNames, discover, discover_with};
 pub use api::list_objects::ListQuery;
 pub use api::read::MERGE_PATCH;
 pub use api::review::Review;

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use gc_api::{Kinds, ObjectExt, Reference, ServedBy, Target};
-use gc_client::{ApiResource, Client, Discovery, Error, NamedDiscovery, Options, Request};
+use gc_client::{ApiResource, Client, Discovery, Error, Options, Request};
 use gc_graph::group_of;
 use serde_json::Value;
 
@@ -66,13 +66,13 @@ impl Cluster {
             Client::new(&config, &Options { user_agent, ..Options::default() }).map_err(Failure::of)?;
         progress.count(client.request_counts());
         let of_context = if config.namespace().is_empty() { "default" } else { config.namespace() };
-        let NamedDiscovery { discovery, names, clock_skew_s, .. } = client.discover_with_names()?;
-        let types = Types::new(&discovery, names);
+        let (discovery, types) = Types::discover(&client)?;
         Ok(Cluster {
             kinds: Kinds::new(discovery.resources.iter().cloned()),
             discovery,
             types,
             server: connection.describe(&config),
+            clock_skew_s: client.clock_skew_s(),
             client,
             is_namespace_given: connection.namespace.is_some(),
             is_all_namespaces: connection.all_namespaces,
@@ -80,7 +80,6 @@ impl Cluster {
             namespace: connection.namespace.clone().unwrap_or_else(|| of_context.to_owned()),
             gaps: Gaps::default(),
             servers: Mutex::default(),
-            clock_skew_s: clock_skew_s.unwrap_or(0),
         })
     }
 

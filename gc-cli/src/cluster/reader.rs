@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use gc_api::{Kinds, Target};
 use gc_client::wire::{self, Format};
-use gc_client::{ApiResource, Error, MetaRef, NamedDiscovery, ObjectMeta};
+use gc_client::{ApiResource, Error, MetaRef, ObjectMeta};
 use gc_explain::Remaining;
 use gc_graph::{Coordinate, OwnerState, Uid};
 use gc_inventory::{Inventory, Scope};
@@ -82,9 +82,7 @@ impl ClusterView {
 
     /// Runs discovery again.
     pub(crate) fn rediscover(&mut self) -> Result<(), Error> {
-        let NamedDiscovery { discovery, names, .. } = self.client.discover_with_names()?;
-        self.cluster.types = Types::new(&discovery, names);
-        self.cluster.discovery = discovery;
+        (self.cluster.discovery, self.cluster.types) = Types::discover(&self.client)?;
         self.cluster.kinds = Kinds::new(self.discovery.resources.iter().cloned());
         Ok(())
     }

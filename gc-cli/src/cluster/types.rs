@@ -1,6 +1,6 @@
 //! Resolves the name of a type, such as `deploy` or `Deployment.v1.apps`, to the resource that kubectl means by it.
 
-use gc_client::{ApiResource, Discovery, ResourceNames};
+use gc_client::{ApiResource, Client, Discovery, Error};
 
 /// The served resources with their names. They are in the server's order, which is the order of priority.
 pub(crate) struct Types(Vec<Type>);
@@ -27,14 +27,16 @@ struct Name<'a> {
 }
 
 impl Types {
-    pub(crate) fn new(discovery: &Discovery, names: Vec<ResourceNames>) -> Types {
+    pub(crate) fn discover(client: &Client) -> Result<(Discovery, Types), Error> {
+        let (discovery, names) = client.discover_with_names()?;
         let types = discovery.resources.iter().cloned().zip(names).map(|(resource, names)| Type {
             resource,
             singular: names.singular,
             short_names: names.short_names,
             categories: names.categories,
         });
-        Types(types.collect())
+        let types = Types(types.collect());
+        Ok((discovery, types))
     }
 
     /// The names of the resources in a category such as `all`, or `None` if there is no such category.

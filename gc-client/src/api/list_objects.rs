@@ -36,8 +36,6 @@ pub struct ListQuery<'a> {
     pub namespace: &'a str,
     /// Empty for all names.
     pub name: &'a str,
-    /// The names of objects to leave out.
-    pub except: &'a [&'a str],
     /// A label selector. Empty for all objects.
     pub labels: &'a str,
     /// A field selector. Empty for all objects.
@@ -49,6 +47,11 @@ pub struct ListQuery<'a> {
 }
 
 impl ListQuery<'_> {
+    /// The value for [`ListQuery::fields`] that leaves out the objects with these names.
+    pub fn fields_without(names: &[&str]) -> String {
+        Vec::from_iter(names.iter().map(|name| format!("metadata.name!={}", escape_field(name)))).join(",")
+    }
+
     /// The parameters that select the version, with a leading `&`, or nothing.
     pub(super) fn version_parameters(&self) -> String {
         self.version
@@ -59,12 +62,9 @@ impl ListQuery<'_> {
     /// The parameters that select the name, the labels and the fields, each with a leading `&`.
     pub fn selector_parameters(&self) -> String {
         let mut fields = self.fields.to_owned();
-        let wanted = (!self.name.is_empty()).then_some(("metadata.name=", self.name));
-        let unwanted = self.except.iter().map(|name| ("metadata.name!=", *name));
-        for (condition, name) in wanted.into_iter().chain(unwanted) {
-            let name = name.replace('\\', r"\\").replace(',', r"\,").replace('=', r"\=");
+        if !self.name.is_empty() {
             let separator = if fields.is_empty() { "" } else { "," };
-            fields.extend([separator, condition, &name]);
+            fields.extend([separator, "metadata.name=", &escape_field(self.name)]);
         }
         let mut parameters = String::new();
         for (key, selector) in [("&labelSelector=", self.labels), ("&fieldSelector=", &fields)] {
@@ -75,6 +75,10 @@ impl ListQuery<'_> {
         }
         parameters
     }
+}
+
+fn escape_field(value: &str) -> String {
+    value.replace('\\', r"\\").replace(',', r"\,").replace('=', r"\=")
 }
 
 /// Why a list fails whose next page is the one that was just read.

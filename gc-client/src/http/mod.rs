@@ -14,7 +14,7 @@ pub(crate) mod timeout_reader;
 mod warnings;
 
 use std::fmt;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -70,6 +70,7 @@ struct Inner {
     has_tls: bool,
     /// Whether a discovery has shown one of Kubernetes' own API groups.
     has_seen_kubernetes_group: AtomicBool,
+    clock_skew_s: AtomicI64,
     watched_namespace: String,
     /// The limit for [`Client::with_response_timeout`].
     response_timeout_max: Duration,
@@ -99,6 +100,7 @@ impl Client {
             outages: Outages::default(),
             has_tls: !config.tls.is_plain,
             has_seen_kubernetes_group: AtomicBool::new(false),
+            clock_skew_s: AtomicI64::new(0),
             watched_namespace: config.watched_namespace().into(),
             response_timeout_max: response_timeout,
         };
@@ -113,6 +115,19 @@ impl Client {
 
     pub(crate) fn has_seen_kubernetes_group(&self) -> &AtomicBool {
         &self.inner.has_seen_kubernetes_group
+    }
+
+    /// For how many seconds the server's clock was ahead of the local one at the last [discovery](crate::discover).
+    /// It is 0 until a discovery has told the time.
+    pub fn clock_skew_s(&self) -> i64 {
+        self.inner.clock_skew_s.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn measure_clock(&self, response: &Response) {
+        if let Some(server_ms) = response.server_time_ms() {
+            let local_s = jiff::Timestamp::now().as_second();
+            self.inner.clock_skew_s.store(server_ms / 1_000 - local_s, Ordering::Relaxed);
+        }
     }
 
     pub(crate) fn watched_namespace(&self) -> &str {

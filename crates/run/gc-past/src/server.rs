@@ -34,8 +34,8 @@ pub struct Place<'a> {
     pub(crate) resource: &'a ApiResource,
     pub(crate) namespace: &'a str,
     pub(crate) name: &'a str,
-    /// The names of the objects that are left out.
-    pub(crate) except: &'a [&'a str],
+    /// A field selector that leaves out some objects, or nothing.
+    pub(crate) except: &'a str,
     /// The last version before its definition was deleted, if that has happened.
     pub(crate) defined_until: Option<u64>,
     /// How many of its versions may be listed at once.
@@ -49,7 +49,7 @@ impl<'a> Place<'a> {
             resource,
             namespace: if resource.namespaced { namespace } else { "" },
             name: "",
-            except: &[],
+            except: "",
             defined_until: None,
             lists_max: 1,
         }
@@ -69,7 +69,7 @@ impl<'a> Place<'a> {
         ListQuery {
             namespace: self.namespace,
             name: self.name,
-            except: self.except,
+            fields: self.except,
             version,
             is_metadata_enough,
             ..ListQuery::default()

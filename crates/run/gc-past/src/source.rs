@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::thread;
 
+use gc_client::ListQuery;
 use gc_undo::{Answer, Findings, Gap, Query, Record, Records, Scope, Source};
 
 use crate::scan::Scan;
@@ -63,9 +64,10 @@ impl Past {
             if let Some(brief) = scope.brief {
                 places = self.worth_searching(places, brief);
             }
-            let needless = Vec::from_iter(places.iter().map(|place| needless_names(place, scope)));
-            for (place, names) in places.iter_mut().zip(&needless) {
-                place.except = names;
+            let needless = places.iter().map(|place| needless_names(place, scope));
+            let selectors = Vec::from_iter(needless.map(|names| ListQuery::fields_without(&names)));
+            for (place, selector) in places.iter_mut().zip(&selectors) {
+                place.except = selector;
             }
             let mut scan = self.search([places, homes].concat());
             // Most users may not list namespaces, and need not.

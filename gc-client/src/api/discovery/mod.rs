@@ -1,6 +1,5 @@
 //! Discovers the resources of a server.
 
-use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -48,7 +47,7 @@ const GROUP_VERSIONS_MAX: usize = 2_000;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub fn discover(client: &Client) -> Result<Discovery, Error> {
-    Ok(client.discover_with_names()?.discovery)
+    Ok(client.discover_with_names()?.0)
 }
 
 /// The names besides its plural and its kind by which users can refer to a resource.
@@ -63,39 +62,22 @@ pub struct ResourceNames {
     pub categories: Vec<String>,
 }
 
-/// What a command needs to know about a server.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct NamedDiscovery {
-    /// The result of [`discover`].
-    pub discovery: Discovery,
-    /// The names of each resource, in the order of [`Discovery::resources`].
-    pub names: Vec<ResourceNames>,
-    /// How far the server's clock is ahead of the local one. `None` if no response has told the time.
-    pub clock_skew_s: Option<i64>,
-}
-
 impl Client {
-    /// Like [`discover`], but also returns the names of each resource, and the server's time.
+    /// Like [`discover`], but also returns the names of each resource, in the order of [`Discovery::resources`].
     ///
     /// # Errors
     ///
     /// As [`discover`].
-    pub fn discover_with_names(&self) -> Result<NamedDiscovery, Error> {
-        let clock_skew_s = Cell::new(None);
+    pub fn discover_with_names(&self) -> Result<(Discovery, Vec<ResourceNames>), Error> {
         let get = |path: &str, accept: &str| {
             let request = Request::get(path, accept);
             if path != "/api" {
                 return self.send(&request);
             }
             // This response is small, so its `Date` is still recent when it has arrived.
-            let response = self.probe(&request, PROBE_TIMEOUT)?;
-            let local_s = jiff::Timestamp::now().as_second();
-            clock_skew_s.set(response.server_time_ms().map(|server_ms| server_ms / 1_000 - local_s));
-            Ok(response)
+            self.probe(&request, PROBE_TIMEOUT).inspect(|response| self.measure_clock(response))
         };
-        let (discovery, names) = discover_all(&get, self.has_seen_kubernetes_group())?;
-        Ok(NamedDiscovery { discovery, names, clock_skew_s: clock_skew_s.get() })
+        discover_all(&get, self.has_seen_kubernetes_group())
     }
 }
 

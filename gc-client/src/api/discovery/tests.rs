@@ -171,7 +171,7 @@ fn a_refused_accept_header_is_repeated_without_parameters() {
 #[test]
 fn unaggregated_discovery_is_bounded() {
     let versions: Vec<String> = (0..GROUP_VERSIONS_MAX + 1).map(|n| format!("v{n}")).collect();
-    let requests = Cell::new(0);
+    let requests = std::cell::Cell::new(0);
     let result = discover_with(&|path, _| {
         requests.set(requests.get() + 1);
         let body = match path {
