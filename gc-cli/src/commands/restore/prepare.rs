@@ -151,7 +151,7 @@ fn roles(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Answer {
         match listed {
             Ok(listed) => objects.extend(listed),
             Err(_) if resource.namespaced => {
-                in_namespaces.extend(namespaces.iter().map(|it| (*resource, &**it)))
+                in_namespaces.extend(namespaces.iter().map(|it| (*resource, &**it)));
             }
             Err(_) => {}
         }
