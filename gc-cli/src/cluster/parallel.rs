@@ -40,7 +40,7 @@ pub(crate) fn both<A: Send, B>(first: impl Fn() -> A + Sync, second: impl FnOnce
         let running = builder.spawn_scoped(threads, &first);
         let of_second = second();
         let of_first = match running {
-            // This starts no panic, but passes one on, as the end of the scope would.
+            // If the thread has panicked, so does the caller, as with any scoped thread.
             Ok(running) => running.join().unwrap_or_else(|cause| panic::resume_unwind(cause)),
             Err(_) => first(),
         };

@@ -23,7 +23,9 @@ const NOTHING: Source = Source::Known(Ok(Vec::new()));
 
 /// Returns an answer for each question.
 pub(super) fn answer(cluster: &mut ClusterView, reads: &Reads, questions: BTreeSet<Question>) -> Facts {
-    let (mut facts, mut single, mut families) = (Facts::new(), Vec::new(), Vec::new());
+    let mut facts = Facts::new();
+    let mut single_reads = Vec::new();
+    let mut families = Vec::new();
     for question in questions {
         let source = match &question {
             Question::Object(uid) => source_of_uid(cluster, uid),
@@ -38,11 +40,11 @@ pub(super) fn answer(cluster: &mut ClusterView, reads: &Reads, questions: BTreeS
             Question::Release { namespace, name } => Source::Known(release(cluster, namespace, name)),
         };
         match source {
-            Source::Read(target) => single.push((question, target)),
+            Source::Read(target) => single_reads.push((question, target)),
             Source::Known(answer) => facts.extend([(question, answer)]),
         }
     }
-    let (questions, targets): (Vec<Question>, Vec<Target>) = single.into_iter().unzip();
+    let (questions, targets): (Vec<Question>, Vec<Target>) = single_reads.into_iter().unzip();
     let replies = reads.objects(cluster, &targets);
     for ((question, target), reply) in questions.into_iter().zip(&targets).zip(replies) {
         let is_meant = |object: &Value| match &question {

@@ -2,7 +2,7 @@
 
 mod contents;
 mod groups;
-mod holders;
+mod mounting_pods;
 pub(crate) mod mounts;
 mod offer;
 mod patch;
@@ -18,7 +18,7 @@ use gc_print::{Command, age};
 use gc_restore::waiting_siblings;
 use serde_json::Value;
 
-pub(crate) use self::holders::Holders;
+pub(crate) use self::mounting_pods::MountingPods;
 pub(crate) use self::offer::{Claims, RetainOffers, retain};
 pub(crate) use self::patch::{PatchError, patch_volume};
 use crate::cluster::Cluster;

@@ -17,7 +17,7 @@ const THOROUGH_MAX: usize = 50;
 const WATCHES_MAX: usize = 20;
 
 /// Passes each object whose removal the watch cache has to `sink`, as it is to be restored, the oldest first. This needs
-/// no [`Past`], which takes many round trips to open, and it can miss any deletion.
+/// no [`Past`], whose search takes many round trips, and it can miss any deletion.
 pub fn replay_deletions(client: &Client, place: Place<'_>, sink: &mut dyn FnMut(Value)) {
     let watch = Watch { client, resource: place.resource, query: place.query(None, false), tries: &|| 1 };
     watch.replay_once(&mut |kind, object| {

@@ -11,7 +11,7 @@ use super::again::Arguments;
 use crate::cluster::Cluster;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
-use crate::volumes::Holders;
+use crate::volumes::MountingPods;
 
 const PROVISIONER: &str = "volume.kubernetes.io/storage-provisioner";
 
@@ -25,9 +25,10 @@ pub(super) fn advise_retaining(cluster: &Cluster, restore: &Restore, out: &mut R
         .filter(|object| claims.iter().any(|claim| claim.reference() == object.reference()))
         .collect();
     if !objects.is_empty() {
-        let holders = Holders::in_namespaces(cluster, claims.iter().map(|claim| &*claim.namespace));
+        let mounting_pods =
+            MountingPods::in_namespaces(cluster, claims.iter().map(|claim| &*claim.namespace));
         let is_held = claims.iter().all(|claim| {
-            let pods = holders.of(&claim.namespace, &claim.name).unwrap_or_default();
+            let pods = mounting_pods.of(&claim.namespace, &claim.name).unwrap_or_default();
             pods.iter().any(|pod| !restore.is_saved(&pod.reference()))
         });
         urge_retaining("The volumes may go with their claims.", &objects, is_held, out);

@@ -1,5 +1,7 @@
 //! The applications that have to stop before their claims can return, and to start afterwards.
 
+use std::collections::BTreeSet;
+
 use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_claims::VolumeClaim;
@@ -15,7 +17,7 @@ use crate::cluster::{Cluster, Lookup, map_in_parallel};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::safe_point::State;
-use crate::volumes::Holders;
+use crate::volumes::MountingPods;
 
 pub(super) fn is_missing_storage(entry: &Entry) -> bool {
     entry.action == Action::Fail && is_storage(entry)
@@ -34,10 +36,11 @@ impl Plan<'_> {
 
     /// The terminating claims whose pods may stop, because their volumes are seen to be safe.
     pub(super) fn mounted_claims(&self, cluster: &Cluster) -> Vec<Mounted> {
-        let holders = Holders::new(cluster);
+        let mounting_pods = MountingPods::new(cluster);
         let restore = &self.restore;
         let claims = self.new_claims().filter(|claim| !claim.uid.is_empty()).map(|claim| &claim.key);
-        let mounted = map_in_parallel(claims.collect(), |key| mounted_claim(cluster, restore, key, &holders));
+        let mounted =
+            map_in_parallel(claims.collect(), |key| mounted_claim(cluster, restore, key, &mounting_pods));
         mounted.into_iter().flatten().collect()
     }
 
@@ -76,9 +79,12 @@ impl Plan<'_> {
         let peers = self.newcomers.iter().flat_map(|newcomer| self.restore.peers_of(&newcomer.key));
         let claims: Vec<&Key> =
             self.new_claims().map(|claim| &claim.key).chain(handed_over).chain(peers).collect();
-        let namespaces = claims.iter().map(|claim| claim.namespace.clone()).collect();
-        // The restore is complete without this advice.
-        let mut stopped = cluster.list_in("apps", "statefulsets", &namespaces).unwrap_or_default();
+        let namespaces = BTreeSet::from_iter(claims.iter().map(|claim| claim.namespace.clone()));
+        // The restore is complete without this advice, but one failed list must not hide that for other namespaces.
+        let lists = map_in_parallel(Vec::from_iter(namespaces), |namespace| {
+            cluster.list_in("apps", "statefulsets", &[namespace].into()).unwrap_or_default()
+        });
+        let mut stopped = lists.concat();
         stopped.retain(|set| {
             let is_told = self.has_asked_to_stop && self.unmounting.restarts(set);
             let is_as_saved = self.newcomers.is_empty() && self.restore.is_saved(&set.reference());
@@ -108,7 +114,12 @@ impl Plan<'_> {
 }
 
 /// `None` unless the claim is terminating and its volume is safe. After a failed read, no pod is known to be safe to stop.
-fn mounted_claim(cluster: &Cluster, restore: &Restore, key: &Key, holders: &Holders<'_>) -> Option<Mounted> {
+fn mounted_claim(
+    cluster: &Cluster,
+    restore: &Restore,
+    key: &Key,
+    mounting_pods: &MountingPods<'_>,
+) -> Option<Mounted> {
     let Key { namespace, name, .. } = key;
     let Lookup::Found(claim) = cluster.look_up("", "persistentvolumeclaims", namespace, name) else {
         return None;
@@ -121,7 +132,7 @@ fn mounted_claim(cluster: &Cluster, restore: &Restore, key: &Key, holders: &Hold
     if !stays_named || disks::danger(&volume, cluster.now_s()).is_some() {
         return None;
     }
-    let mut pods = holders.of(namespace, name).unwrap_or_default();
+    let mut pods = mounting_pods.of(namespace, name).unwrap_or_default();
     // Leaves out two sorts of pods. A saved pod with a controller is being deleted anyway. A pod that is
     // not saved and has no controller would never come back.
     pods.retain(|pod| pod.controller().is_some() != restore.is_saved(&pod.reference()));

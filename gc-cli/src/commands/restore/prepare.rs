@@ -16,7 +16,7 @@ use crate::cluster::objects::read_objects;
 use crate::cluster::{Cluster, map_in_parallel, send_in_parallel};
 use crate::output::failure::Failure;
 use crate::safe_point::{Listed, list_classes, list_snapshots};
-use crate::volumes::Holders;
+use crate::volumes::MountingPods;
 use crate::volumes::disk_loss;
 
 pub(super) fn run(cluster: &Cluster, mut preparation: Preparation<'_>) -> Result<Prepared, Failure> {
@@ -55,13 +55,13 @@ fn answer(cluster: &Cluster, need: Need, has_volumes: bool) -> Result<Answer, Fa
             Answer::Snapshots { objects, has_failed }
         }
         Need::Pods(claims) => {
-            let holders = Holders::new(cluster);
+            let mounting_pods = MountingPods::new(cluster);
             let pods = map_in_parallel(claims.into_iter().collect(), |claim| {
                 let live = cluster.look_up("", "persistentvolumeclaims", &claim.namespace, &claim.name);
                 if !live.may_be_terminating() {
                     return None;
                 }
-                let pods = holders.of(&claim.namespace, &claim.name).unwrap_or_default();
+                let pods = mounting_pods.of(&claim.namespace, &claim.name).unwrap_or_default();
                 Some((claim, pods))
             });
             Answer::Pods(pods.into_iter().flatten().collect())

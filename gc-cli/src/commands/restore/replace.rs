@@ -17,7 +17,7 @@ use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text;
 use crate::save::{Saved, save_copies};
-use crate::volumes::Holders;
+use crate::volumes::MountingPods;
 use crate::volumes::{PatchError, patch_volume};
 
 pub(super) fn name(cluster: &Cluster, Newcomer { key, .. }: &Newcomer) -> String {
@@ -31,11 +31,11 @@ pub(super) fn description(newcomer: &Newcomer) -> &str {
 pub(super) fn claims(cluster: &Cluster, newcomers: &[Newcomer]) -> Vec<Mounted> {
     let keys =
         newcomers.iter().map(|newcomer| &newcomer.key).filter(|key| key.kind == "PersistentVolumeClaim");
-    let holders = Holders::in_namespaces(cluster, keys.clone().map(|key| &*key.namespace));
+    let mounting_pods = MountingPods::in_namespaces(cluster, keys.clone().map(|key| &*key.namespace));
     let claims = keys.map(|key| Mounted {
         namespace: key.namespace.clone(),
         claim: key.name.clone(),
-        pods: holders.of(&key.namespace, &key.name),
+        pods: mounting_pods.of(&key.namespace, &key.name),
         volume: None,
         needs_deletion: false,
     });

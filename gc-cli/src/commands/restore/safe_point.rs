@@ -12,7 +12,7 @@ use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::safe_point::{Disk, State, ambiguity, claim_names};
-use crate::volumes::Holders;
+use crate::volumes::MountingPods;
 use crate::volumes::{name_claims, replica_risk};
 
 pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
@@ -52,10 +52,10 @@ fn users<'a>(
     disks: impl Iterator<Item = &'a Disk> + Clone,
     style: &Style,
 ) -> Option<String> {
-    let holders = Holders::in_namespaces(cluster, disks.clone().map(|disk| &*disk.namespace));
+    let mounting_pods = MountingPods::in_namespaces(cluster, disks.clone().map(|disk| &*disk.namespace));
     let mut names = BTreeSet::new();
     for disk in disks {
-        let Some(pods) = holders.of(&disk.namespace, &disk.claim) else {
+        let Some(pods) = mounting_pods.of(&disk.namespace, &disk.claim) else {
             return Some("Whether a pod runs on the disks already is unknown.".into());
         };
         let running = pods
@@ -111,12 +111,12 @@ pub(super) fn name_unstarted(
 ) {
     let with_status =
         result.iter().filter(|entry| entry.remarks.iter().any(|it| it.kind == Reason::StatusRestored));
-    let holders = Holders::new(cluster);
+    let mounting_pods = MountingPods::new(cluster);
     for Entry { key, .. } in with_status {
         let own = handovers.iter().filter(|handover| handover.receivers.contains(key));
         let claims: Vec<&Key> = own.map(|handover| &handover.claim).collect();
         let is_unused =
-            |claim: &&Key| holders.of(&claim.namespace, &claim.name).is_none_or(|it| it.is_empty());
+            |claim: &&Key| mounting_pods.of(&claim.namespace, &claim.name).is_none_or(|it| it.is_empty());
         if let Some(first) = claims.first().filter(|_| claims.iter().all(is_unused)) {
             let text = format!(
                 "No pod was seen on the disks of {key} yet, whatever its restored status says. Check that they come:"

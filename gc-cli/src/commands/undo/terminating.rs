@@ -14,7 +14,7 @@ use crate::cluster::{Cluster, Lookup, map_in_parallel};
 use crate::commands::restore::urge_retaining;
 use crate::output::report::Report;
 use crate::past::print;
-use crate::volumes::Holders;
+use crate::volumes::MountingPods;
 
 /// What keeps the terminating claims and volumes from going.
 #[derive(Default)]
@@ -49,10 +49,10 @@ pub(super) fn explain(
         ask_administrator(cluster, terminating, members, out);
         return obstacles;
     };
-    let holders = Holders::new(cluster);
+    let mounting_pods = MountingPods::new(cluster);
     let found = map_in_parallel(terminating, |record| {
         let is_its = |it: &&Value| it.uid() == record.uid || Volume::new(it).claim_uid() == Some(&record.uid);
-        find_obstacle(cluster, record, volumes.iter().find(is_its)?, members, &holders)
+        find_obstacle(cluster, record, volumes.iter().find(is_its)?, members, &mounting_pods)
     });
     for obstacle in found.into_iter().flatten() {
         match obstacle {
@@ -78,9 +78,10 @@ fn ask_administrator(cluster: &Cluster, mut claims: Vec<&Record>, members: &[&Re
     let bound: Vec<&Value> =
         objects.iter().filter(|claim| VolumeClaim::new(claim).volume.is_some()).collect();
     if !bound.is_empty() {
-        let holders = Holders::in_namespaces(cluster, claims.iter().map(|claim| &*claim.id.namespace));
+        let mounting_pods =
+            MountingPods::in_namespaces(cluster, claims.iter().map(|claim| &*claim.id.namespace));
         let is_held = claims.iter().all(|claim| {
-            let pods = holders.of(&claim.id.namespace, &claim.id.name).unwrap_or_default();
+            let pods = mounting_pods.of(&claim.id.namespace, &claim.id.name).unwrap_or_default();
             !surviving_pods(pods, members).is_empty()
         });
         let danger =
@@ -101,7 +102,7 @@ fn find_obstacle(
     record: &Record,
     volume: &Value,
     members: &[&Record],
-    holders: &Holders<'_>,
+    mounting_pods: &MountingPods<'_>,
 ) -> Option<Obstacle> {
     let Some(ClaimRef { namespace, name, uid: Some(_) }) = Volume::new(volume).claim else { return None };
     let shown = format!("persistentvolumeclaim/{name} -n {namespace}");
@@ -117,7 +118,7 @@ fn find_obstacle(
         Release::NotYet(danger) => return Some(Obstacle::Danger { danger, claim: shown }),
         Release::StopPods { needs_deletion } => needs_deletion,
     };
-    let pods = holders.of(namespace, name).map(|pods| surviving_pods(pods, members));
+    let pods = mounting_pods.of(namespace, name).map(|pods| surviving_pods(pods, members));
     let companions = companions(volume, &claim, pods.as_deref().unwrap_or_default());
     let volume = Some(volume.clone());
     let mounted = Mounted { namespace: namespace.into(), claim: name.into(), pods, volume, needs_deletion };

@@ -18,7 +18,7 @@ use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::safe_point::{self, Disk, State, claim_names};
-use crate::volumes::Holders;
+use crate::volumes::MountingPods;
 
 /// How long the snapshots may take without `--timeout`.
 const SNAPSHOTS_WITHIN: Duration = Duration::from_secs(300);
@@ -34,11 +34,15 @@ pub(crate) struct Exposed {
 impl Exposed {
     pub(super) fn find(cluster: &Cluster, reach: &Reach, pairs: &[Pair<'_>]) -> Result<Exposed, Failure> {
         let mut exposed = Exposed::default();
-        let holders = Holders::new(cluster);
+        let mounting_pods = MountingPods::new(cluster);
         let found = map_in_parallel(pairs.iter().collect(), |Pair { volume, claim }| {
             // No snapshot can be taken of a terminating claim.
             let claim = claim.filter(|claim| !claim.is_terminating())?;
-            Some((volume, claim, reach.erasers_of(claim, || holders.of(claim.namespace(), claim.name()))))
+            Some((
+                volume,
+                claim,
+                reach.erasers_of(claim, || mounting_pods.of(claim.namespace(), claim.name())),
+            ))
         });
         for (volume, claim, erasers) in found.into_iter().flatten() {
             if !erasers.is_empty() {

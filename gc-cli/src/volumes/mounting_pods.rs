@@ -11,27 +11,27 @@ use crate::cluster::{Cluster, SharedReads, send_in_parallel};
 type PodsByClaim = BTreeMap<String, Vec<Value>>;
 
 /// The pods that mount claims, and are not terminating. It lists no namespace twice, so each decision needs a new one.
-pub(crate) struct Holders<'a> {
+pub(crate) struct MountingPods<'a> {
     cluster: &'a Cluster,
     namespaces: SharedReads<Option<PodsByClaim>>,
 }
 
-impl<'a> Holders<'a> {
+impl<'a> MountingPods<'a> {
     /// Lists each namespace when it is first needed.
-    pub(crate) fn new(cluster: &'a Cluster) -> Holders<'a> {
-        Holders { cluster, namespaces: SharedReads::new() }
+    pub(crate) fn new(cluster: &'a Cluster) -> MountingPods<'a> {
+        MountingPods { cluster, namespaces: SharedReads::new() }
     }
 
     /// Lists these namespaces now, in parallel.
     pub(crate) fn in_namespaces<'n>(
         cluster: &'a Cluster,
         names: impl Iterator<Item = &'n str>,
-    ) -> Holders<'a> {
-        let holders = Holders::new(cluster);
+    ) -> MountingPods<'a> {
+        let mounting_pods = MountingPods::new(cluster);
         send_in_parallel(Vec::from_iter(BTreeSet::from_iter(names)), |name| {
-            holders.namespaces.get(name, || holders.list(name));
+            mounting_pods.namespaces.get(name, || mounting_pods.list(name));
         });
-        holders
+        mounting_pods
     }
 
     /// `None` if the pods cannot be listed.
