@@ -123,14 +123,36 @@ impl Real {
     pub fn new(client: &Client) -> Real {
         Real { writer: Writer::new(client.clone()) }
     }
-}
 
-impl Server for Real {
-    fn ask(&mut self, request: &Request) -> Result<Response, String> {
+    /// Returns when the server's cache of a collection has every earlier write.
+    fn await_cache(&self, collection: &str) -> Result<(), String> {
+        let list = |query: &str| {
+            let mut request = Request::new(Method::Get, &format!("{collection}?{query}"));
+            request.accept = "application/json".into();
+            self.send(&request)
+        };
+        let current: Value = serde_json::from_slice(&list("")?.body).map_err(|error| error.to_string())?;
+        let version = current["metadata"]["resourceVersion"].as_str().ok_or("the list has no version")?;
+        list(&format!("resourceVersionMatch=NotOlderThan&resourceVersion={version}")).map(drop)
+    }
+
+    fn send(&self, request: &Request) -> Result<Response, String> {
         let method = request.method.name().parse().map_err(|_| "invalid method")?;
         let Request { target, accept, content_type, body, .. } = request;
         let request = gc_client::Request { method, path: target, accept, content_type, body, audit_id: "" };
         self.writer.send(&request).map_err(|error| error.to_string())
+    }
+}
+
+impl Server for Real {
+    fn ask(&mut self, request: &Request) -> Result<Response, String> {
+        // Version 0 accepts a cache that lags. The recordings show one that does not.
+        if let Some((collection, query)) = request.target.split_once('?')
+            && query.split('&').any(|parameter| parameter == "resourceVersion=0")
+        {
+            self.await_cache(collection)?;
+        }
+        self.send(request)
     }
 
     fn wait(&mut self) {
