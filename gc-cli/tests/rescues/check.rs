@@ -209,8 +209,10 @@ impl World {
             Situation::Rescued
         });
         let mounted = self.mounted_disks(server);
+        // If `delete` has refused, the application has not started again, and no replica has copied the primary.
+        let primary = self.setup.promotes.filter(|_| !self.is_untouched(server));
         for (replica, original) in self.originals.iter().enumerate() {
-            let expected = &self.originals[self.setup.promotes.unwrap_or(replica)].rows;
+            let expected = &self.originals[primary.unwrap_or(replica)].rows;
             if mounted.get(replica) != Some(&original.disk)
                 || !self.disks[&original.disk].is_superset(expected)
             {

@@ -113,7 +113,9 @@ impl World {
     /// What `--allow-data-loss` may destroy.
     fn unused_copies(&self, server: &ApiServer) -> BTreeSet<String> {
         let used = World::used_disks(server);
-        let all = self.disks.keys().chain(self.copies.keys());
+        // A volume that was created again from a file can lack its disk.
+        let volumes = Vec::from_iter(VOLUME.list(server).iter().map(|volume| volume.name().to_owned()));
+        let all = self.disks.keys().chain(self.copies.keys()).chain(&volumes);
         all.filter(|name| !used.contains(*name) && !name.ends_with(FOREIGN)).cloned().collect()
     }
 
