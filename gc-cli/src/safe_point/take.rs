@@ -9,7 +9,7 @@ use gc_restore::{RequestError, SnapshotAttempt, SnapshotStep};
 use serde_json::Value;
 
 use super::{Disk, State, list};
-use crate::cluster::{Cluster, SharedReads, send_in_parallel};
+use crate::cluster::{Cluster, SharedReads, send_urgently};
 use crate::driver::Sender;
 use crate::volumes::patch_volume;
 
@@ -37,7 +37,7 @@ pub(crate) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeo
     loop {
         // A list has to be newer than the attempt's last POST, which was in an earlier round.
         let lists = SharedReads::new();
-        send_in_parallel(pending.iter_mut().collect(), |(disk, attempt)| {
+        send_urgently(pending.iter_mut().collect(), |(disk, attempt)| {
             disk.state = round(cluster, sender, attempt, &lists, started);
             disk.snapshot = attempt.snapshot().cloned();
         });

@@ -90,20 +90,19 @@ impl Plan<'_> {
             let is_as_saved = self.newcomers.is_empty() && self.restore.is_saved(&set.reference());
             set["spec"]["replicas"] == 0 && !is_told && !is_as_saved
         });
-        for set in &stopped {
+        let counts = map_in_parallel(stopped.iter().collect(), |set| {
             let is_restored = |prefix: &String| {
                 claims.iter().any(|key| {
                     key.namespace == set.namespace() && key.name.trim_end_matches(char::is_numeric) == prefix
                 })
             };
             let templates = set.items("spec.volumeClaimTemplates").iter();
-            let Some(prefix) = templates.map(|it| format!("{}-{}-", it.name(), set.name())).find(is_restored)
-            else {
-                continue;
-            };
-            let Some(claims) = count_claims(cluster, set, &prefix) else { continue };
+            let prefix = templates.map(|it| format!("{}-{}-", it.name(), set.name())).find(is_restored)?;
+            count_claims(cluster, set, &prefix)
+        });
+        for (set, count) in stopped.iter().zip(counts) {
             let scale = Command::kubectl("scale statefulset").mergeable(set.name());
-            if 0 < claims {
+            if let Some(claims @ 1..) = count {
                 out.todo(
                     "The application has 0 replicas. To start one for each of its claims:",
                     scale.flag("replicas", &claims.to_string()).namespace(set.namespace()),

@@ -11,7 +11,7 @@ use super::plan::Plan;
 use super::read::{read, request_error};
 use super::{disks, leftovers, print, safe_point, send};
 use crate::args::{DryRun, Format};
-use crate::cluster::{Cluster, ClusterView, send_in_parallel};
+use crate::cluster::{Cluster, ClusterView, send_urgently};
 use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
@@ -240,7 +240,7 @@ impl Plan<'_> {
                 if is_saved { gc_restore::snapshots::handover_patch } else { gc_restore::unmarking };
             claims.push((target, patch_for));
         }
-        send_in_parallel(claims, |(target, patch_for)| {
+        send_urgently(claims, |(target, patch_for)| {
             let mut result = unmark(cluster, sender, &target, patch_for);
             for _ in 1..UNMARK_ATTEMPTS_MAX {
                 result = result.or_else(|_| unmark(cluster, sender, &target, patch_for));

@@ -111,10 +111,15 @@ pub(super) fn name_unstarted(
 ) {
     let with_status =
         result.iter().filter(|entry| entry.remarks.iter().any(|it| it.kind == Reason::StatusRestored));
-    let mounting_pods = MountingPods::new(cluster);
+    let claims_of = |application: &Key| {
+        let own = handovers.iter().filter(|handover| handover.receivers.contains(application));
+        Vec::from_iter(own.map(|handover| &handover.claim))
+    };
+    let namespaces =
+        with_status.clone().flat_map(|entry| claims_of(&entry.key)).map(|claim| &*claim.namespace);
+    let mounting_pods = MountingPods::in_namespaces(cluster, namespaces);
     for Entry { key, .. } in with_status {
-        let own = handovers.iter().filter(|handover| handover.receivers.contains(key));
-        let claims: Vec<&Key> = own.map(|handover| &handover.claim).collect();
+        let claims = claims_of(key);
         let is_unused =
             |claim: &&Key| mounting_pods.of(&claim.namespace, &claim.name).is_none_or(|it| it.is_empty());
         if let Some(first) = claims.first().filter(|_| claims.iter().all(is_unused)) {

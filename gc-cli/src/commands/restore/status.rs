@@ -7,25 +7,27 @@ use gc_client::Request;
 use gc_restore::ForbiddenStatus;
 use serde_json::{Value, json};
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, map_in_parallel};
 
 pub(super) fn forbidden(cluster: &Cluster, targets: Vec<Target>) -> Vec<ForbiddenStatus> {
     let mut by_place: BTreeMap<String, Vec<Target>> = BTreeMap::new();
     for target in targets {
         by_place.entry(target.resource.path(&target.namespace, "")).or_default().push(target);
     }
-    let mut forbidden = Vec::new();
-    for targets in by_place.into_values() {
-        let Some(first) = targets.first().filter(|first| is_forbidden(cluster, first)) else { continue };
-        let is_inline = has_subresource(cluster, first) == Some(false);
-        let mut claims = Vec::new();
-        if let Some(resource) = cluster.built_in("", "persistentvolumeclaims").filter(|_| !is_inline) {
-            // Without this list, the user still gets the warning that the status is missing.
-            let _ = cluster.client.list_objects(resource, &first.namespace, &mut |claim| claims.push(claim));
-        }
-        forbidden.push(ForbiddenStatus { targets, is_inline, claims });
+    let places = by_place.into_values().collect();
+    map_in_parallel(places, |targets| forbidden_in_place(cluster, targets)).into_iter().flatten().collect()
+}
+
+/// The `targets` have the same resource and namespace.
+fn forbidden_in_place(cluster: &Cluster, targets: Vec<Target>) -> Option<ForbiddenStatus> {
+    let first = targets.first().filter(|first| is_forbidden(cluster, first))?;
+    let is_inline = has_subresource(cluster, first) == Some(false);
+    let mut claims = Vec::new();
+    if let Some(resource) = cluster.built_in("", "persistentvolumeclaims").filter(|_| !is_inline) {
+        // Without this list, the user still gets the warning that the status is missing.
+        let _ = cluster.client.list_objects(resource, &first.namespace, &mut |claim| claims.push(claim));
     }
-    forbidden
+    Some(ForbiddenStatus { targets, is_inline, claims })
 }
 
 /// If the review fails, the write itself shows the answer, still before a claim gets its owner.
