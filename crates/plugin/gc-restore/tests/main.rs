@@ -54,10 +54,14 @@ impl Cluster {
 
     fn plan(&self, objects: Vec<Value>) -> Restore {
         let mut restore = Restore::new(objects, (&resources(), &[]), Options::default());
-        while let targets @ [_, ..] = &restore.unread()[..] {
-            self.read(&mut restore, targets);
-        }
+        self.read_all(&mut restore);
         restore
+    }
+
+    fn read_all(&self, restore: &mut Restore) {
+        while let targets @ [_, ..] = &restore.unread()[..] {
+            self.read(restore, targets);
+        }
     }
 
     fn read(&self, restore: &mut Restore, targets: &[gc_api::Target]) {

@@ -1,6 +1,6 @@
 //! Which volume a claim gets, and when a kept volume gets its policy back.
 
-use gc_restore::{Entry, RequestError, claims_of_templates};
+use gc_restore::{Entry, Options, RequestError, Restore, claims_of_templates};
 use serde_json::{Value, json};
 
 use crate::Cluster;
@@ -63,8 +63,7 @@ fn entries(saved: &[Value], live: &[Value], code: u16) -> Vec<Entry> {
     let mut restore = cluster.plan([saved, &claims_of_templates(saved, &volumes, "default")].concat());
     let error = RequestError::status(code, String::new());
     restore.match_volumes(if code == 200 { Ok(&volumes) } else { Err(&error) });
-    let unread = restore.unread();
-    cluster.read(&mut restore, &unread);
+    cluster.read_all(&mut restore);
     restore.plan()
 }
 
@@ -222,4 +221,16 @@ fn way_back_names_the_volumes_and_the_flag() {
     let message = &entries(&[manifest("")], &live, 200)[0].remarks[0].message;
     let parts = ["/disk (1Gi, released noon)", "/older (1Gi)", "--replace"];
     assert!(parts.map(|part| message.find(part).unwrap()).is_sorted(), "{message}");
+}
+
+#[test]
+fn application_is_read_after_its_claims() {
+    let saved = vec![set("spec.replicas=2"), claim(""), volume("")];
+    let mut restore = Restore::new(saved, (&crate::resources(), &[]), Options::default());
+    let mut read_next = || {
+        let targets = restore.unread();
+        Cluster::default().read(&mut restore, &targets);
+        [NAME, "db"].map(|name| targets.iter().any(|target| target.name == name))
+    };
+    assert_eq!([read_next(), read_next()], [[true, false], [false, true]]);
 }

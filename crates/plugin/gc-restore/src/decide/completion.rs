@@ -52,7 +52,7 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
     let is_bare = !is_same(&item.object, live) && is_plain_default_account(&item.key, live);
     if is_unfinished {
         add_saved_references(view, item, &mut wanted, &mut decision);
-        decision.needs.extend(view.missing_receivers_of(&item.key));
+        decision.needs.extend(view.missing_receivers_of(&item.key).map(|receiver| receiver.index));
         decision.findings.push(ObjectFinding::Continued);
         if status::of(view, item) == Status::Due {
             set(&mut patch, &["status"], status::to_write(view, item, history.is_zero_refused));

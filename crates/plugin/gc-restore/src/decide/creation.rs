@@ -69,15 +69,16 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
     decision.wait = wait.map(Finding::from);
     decision.needs.extend(view.order.needs[index].iter().filter(|it| !view.is_settled(**it)));
     // The safe point needs bound claims.
-    let claims = view.order.receivers.get(&item.key).into_iter().flatten();
-    let unbound = claims.filter(|claim| view.awaits_reservation(claim));
-    decision.needs.extend(unbound.filter_map(|claim| view.restored(claim)));
+    if let Some(claims) = view.order.receivers.get(&item.key) {
+        let unbound = claims.intersection(view.claims_awaiting_reservation());
+        decision.needs.extend(unbound.filter_map(|claim| view.restored(claim)));
+    }
     // `--replace` has to exchange these first.
     let newer = moved_on::claims_on_newer_disks(view, &item.key);
-    decision.needs.extend(newer.into_iter().filter_map(|claim| view.restored(claim)));
+    decision.needs.extend(newer.filter_map(|claim| view.restored(claim)));
     // The mark on a claim tells a later run that no application has had this disk yet.
     let is_unfinished = status::of(view, item) == Status::Due
-        || !view.missing_receivers_of(&item.key).is_empty()
+        || view.missing_receivers_of(&item.key).next().is_some()
         || view.postponed_receiver_of(&item.key).is_some();
     let mut creation = Creation { is_unfinished, ..Creation::default() };
     for (reference, key) in item.references() {
@@ -190,10 +191,11 @@ fn wait_for_finalizer(view: &View<'_>, item: &Item) -> Option<Wait> {
 
 /// The claims of an application return together. Otherwise a sync could start it on some of its disks.
 fn wait_for_other_claims(view: &View<'_>, item: &Item) -> Option<Wait> {
-    let receivers =
-        view.missing_receivers_of(&item.key).into_iter().map(|index| &view.archive.items[index].key);
-    let mut claims = receivers.filter_map(|receiver| view.order.receivers.get(receiver)).flatten();
-    let going = claims.find(|claim| view.is_going(claim) && view.restored(claim).is_some())?;
+    if view.going_claims().is_empty() {
+        return None;
+    }
+    let mut receivers = view.missing_receivers_of(&item.key);
+    let going = receivers.find_map(|receiver| receiver.claims.intersection(view.going_claims()).next())?;
     Some(Wait::OtherClaim(going.clone()))
 }
 

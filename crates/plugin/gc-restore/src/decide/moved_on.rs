@@ -30,37 +30,38 @@ pub(crate) fn objection(view: &View<'_>, item: &Item) -> Option<Objection> {
     if !view.lacks_disk(&item.key) || view.options.declines_snapshots {
         return None;
     }
-    let (application, _) = view.applications_of(&item.key).find(|(key, _)| is_newer(view, key))?;
+    let search = || view.order.receivers.keys().filter(|key| is_newer(view, key)).cloned().collect();
+    let mut newer = view.searches.newer_applications.get_or_init(search).iter();
+    let application =
+        newer.find(|key| view.order.receivers.get(key).is_some_and(|it| it.contains(&item.key)))?;
     Some(Objection::ApplicationIsNewer(application.clone()))
 }
 
 /// The claims of a missing application that have newer disks, while their own disks wait.
-pub(crate) fn claims_on_newer_disks<'a>(view: &View<'a>, application: &Key) -> Vec<&'a Key> {
+pub(crate) fn claims_on_newer_disks<'a>(view: &View<'a>, application: &Key) -> impl Iterator<Item = &'a Key> {
     let is_missing = view.restored(application).is_some() && view.staying(application).is_none();
-    let claims = view.order.receivers.get(application).filter(|_| is_missing).into_iter().flatten();
-    let bound = claims
-        .filter(|claim| view.staying(claim).is_some_and(|live| VolumeClaim::new(live).volume.is_some()));
-    bound.filter(|claim| is_newer_claim(view, claim) && view.lacks_disk(claim)).collect()
+    let claims = view.order.receivers.get(application).filter(|_| is_missing);
+    let newer = all_claims_on_newer_disks(view);
+    claims.filter(|_| !newer.is_empty()).into_iter().flatten().filter(|claim| newer.contains(claim))
+}
+
+fn all_claims_on_newer_disks<'v>(view: &'v View<'_>) -> &'v BTreeSet<Key> {
+    view.searches.claims_on_newer_disks.get_or_init(|| {
+        view.saved_claims_where(|claim| {
+            let is_bound = view.staying(claim).is_some_and(|live| VolumeClaim::new(live).volume.is_some());
+            is_bound && is_newer_claim(view, claim) && view.lacks_disk(claim)
+        })
+    })
 }
 
 /// Why such an application is not created. Its other claims are held too, or a sync would start it on mixed disks.
 fn objection_to_newer_disks(view: &View<'_>, item: &Item) -> Option<Objection> {
-    if view.options.replaces {
+    if view.options.replaces || all_claims_on_newer_disks(view).is_empty() {
         return None;
     }
     let mut applications = view.applications_of(&item.key).map(|(key, _)| key).chain([&item.key]);
-    applications
-        .find_map(|application| first_claim_on_newer_disk(view, application))
-        .map(Objection::ClaimIsNewer)
-}
-
-fn first_claim_on_newer_disk(view: &View<'_>, application: &Key) -> Option<Key> {
-    if let Some(known) = view.newer_claims.borrow().get(application) {
-        return known.clone();
-    }
-    let first = claims_on_newer_disks(view, application).first().copied().cloned();
-    view.newer_claims.borrow_mut().insert(application.clone(), first.clone());
-    first
+    let claim = applications.find_map(|application| claims_on_newer_disks(view, application).next())?;
+    Some(Objection::ClaimIsNewer(claim.clone()))
 }
 
 /// Why `--replace` leaves a claim alone. A snapshot needs a bound claim, and running pods would be faster.

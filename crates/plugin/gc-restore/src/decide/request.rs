@@ -41,8 +41,10 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
     }
     if creation.is_unfinished {
         progress_mark::mark(&mut body);
-        let missing =
-            view.missing_receivers_of(&item.key).first().map(|index| &view.archive.items[*index].key);
+        let missing = view
+            .missing_receivers_of(&item.key)
+            .next()
+            .map(|receiver| &view.archive.items[receiver.index].key);
         if let Some(receiver) = missing.or(view.postponed_receiver_of(&item.key)) {
             progress_mark::name_receiver(&mut body, receiver);
         }

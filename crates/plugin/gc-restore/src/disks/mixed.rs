@@ -42,6 +42,13 @@ enum Disk {
     Other,
 }
 
+/// Whether a disk of any application lacks its data. Otherwise [`find`] finds nothing.
+pub(crate) fn is_possible(view: &View<'_>) -> bool {
+    let claims =
+        BTreeSet::from_iter(BTreeSet::from_iter(view.order.receivers.values()).into_iter().flatten());
+    claims.into_iter().any(|claim| matches!(disk(view, claim), Disk::Empty | Disk::Substitute))
+}
+
 /// `returning` has the objects that the restore creates, and the claims that it gives their disks.
 pub(crate) fn find(view: &View<'_>, returning: &BTreeSet<&Key>) -> Vec<MixedDisks> {
     let mut found: Vec<MixedDisks> = Vec::new();

@@ -1,7 +1,7 @@
 //! The saved and the live objects side by side, and what has become of each owner.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_api::json::text;
@@ -9,7 +9,7 @@ use gc_claims::VolumeClaim;
 use gc_loss::volume::Volume;
 use serde_json::Value;
 
-use crate::key::{Key, VOLUME, is_custom};
+use crate::key::{CLAIM, Key, VOLUME, is_custom};
 use crate::live::claim_state::{LastStep, is_volume_gone, last_step};
 use crate::live::cluster::{Live, Seen};
 use crate::live::doomed::endangered;
@@ -33,12 +33,29 @@ pub(crate) struct View<'a> {
     /// The members of rollouts that are restored only because their workload is yet to be created. They get no owner
     /// from the restore, because its controller adopts them.
     pub(crate) adoptees: BTreeSet<usize>,
-    /// For each application that was examined, one of its claims with a newer disk. Each of its claims asks for that.
-    pub(crate) newer_claims: RefCell<BTreeMap<Key, Option<Key>>>,
+    pub(crate) searches: Searches,
     /// The live objects that will be deleted whatever the restore does.
     going: BTreeSet<&'a Key>,
     /// The same, and those that a garbage collector may delete until their owner references are repaired.
     at_risk: BTreeSet<&'a Key>,
+}
+
+/// The claims and applications in a certain state. They are searched once, because each StatefulSet of an application
+/// asks about all its claims, and each claim about all its StatefulSets.
+#[derive(Default)]
+pub(crate) struct Searches {
+    pub(crate) claims_on_newer_disks: OnceCell<BTreeSet<Key>>,
+    pub(crate) newer_applications: OnceCell<Vec<Key>>,
+    claims_awaiting_reservation: OnceCell<BTreeSet<Key>>,
+    going_claims: OnceCell<BTreeSet<Key>>,
+    /// For each application, in their order: its item if it is yet to be created.
+    missing_applications: OnceCell<Vec<Option<usize>>>,
+}
+
+/// An application that is yet to be created.
+pub(crate) struct MissingApplication<'a> {
+    pub(crate) index: usize,
+    pub(crate) claims: &'a BTreeSet<Key>,
 }
 
 /// What becomes of a saved owner reference.
@@ -69,19 +86,9 @@ impl<'a> View<'a> {
             going.contains(&item.key) && item.key.kind() != VOLUME && still_terminating(live, item).is_none()
         };
         let still_deleting = archive.items.iter().find(is_deleting).map(|item| &item.key);
-        let (adoptees, newer_claims) = Default::default();
-        let mut view = View {
-            archive,
-            order,
-            live,
-            options,
-            skips,
-            still_deleting,
-            adoptees,
-            newer_claims,
-            going,
-            at_risk,
-        };
+        let (adoptees, searches) = Default::default();
+        let mut view =
+            View { archive, order, live, options, skips, still_deleting, adoptees, searches, going, at_risk };
         view.include_members();
         for (index, item) in archive.items.iter().enumerate() {
             if let Some(skip) = view.left_to_operator(item) {
@@ -99,7 +106,7 @@ impl<'a> View<'a> {
         options: &'a Options,
         skips: Vec<Option<Skip>>,
     ) -> View<'a> {
-        let (adoptees, newer_claims, going, at_risk) = Default::default();
+        let (adoptees, searches, going, at_risk) = Default::default();
         View {
             archive,
             order,
@@ -108,7 +115,7 @@ impl<'a> View<'a> {
             skips,
             still_deleting: None,
             adoptees,
-            newer_claims,
+            searches,
             going,
             at_risk,
         }
@@ -200,9 +207,33 @@ impl<'a> View<'a> {
     }
 
     /// The applications that get a claim's disk, and are yet to be created.
-    pub(crate) fn missing_receivers_of(&self, claim: &Key) -> Vec<usize> {
-        let receivers = self.applications_of(claim).filter_map(|(receiver, _)| self.restored(receiver));
-        receivers.filter(|index| !self.is_settled(*index)).collect()
+    pub(crate) fn missing_receivers_of(&self, claim: &Key) -> impl Iterator<Item = MissingApplication<'a>> {
+        let applications = &self.order.receivers;
+        let missing_item = |application| self.restored(application).filter(|index| !self.is_settled(*index));
+        let search = || applications.keys().map(missing_item).collect();
+        let items = self.searches.missing_applications.get_or_init(search);
+        let missing = items.iter().zip(applications.values());
+        let missing =
+            missing.filter_map(|(index, claims)| Some(MissingApplication { index: (*index)?, claims }));
+        missing.filter(move |application| application.claims.contains(claim))
+    }
+
+    /// The saved claims that [await a reservation](View::awaits_reservation).
+    pub(crate) fn claims_awaiting_reservation(&self) -> &BTreeSet<Key> {
+        let search = || self.saved_claims_where(|claim| self.awaits_reservation(claim));
+        self.searches.claims_awaiting_reservation.get_or_init(search)
+    }
+
+    /// The claims that are restored when their live objects have gone.
+    pub(crate) fn going_claims(&self) -> &BTreeSet<Key> {
+        let search =
+            || self.saved_claims_where(|claim| self.is_going(claim) && self.restored(claim).is_some());
+        self.searches.going_claims.get_or_init(search)
+    }
+
+    pub(crate) fn saved_claims_where(&self, is_wanted: impl Fn(&Key) -> bool) -> BTreeSet<Key> {
+        let keys = self.archive.items.iter().map(|item| &item.key);
+        keys.filter(|key| key.kind() == CLAIM && is_wanted(key)).cloned().collect()
     }
 
     /// The application of a claim, if it is left for a later run. The rescue of the disk is not over until then.

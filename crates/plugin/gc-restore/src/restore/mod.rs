@@ -175,6 +175,12 @@ impl Restore {
         }
         keys.retain(|key| self.live.needs_read(key));
         keys.extend(saved.filter(|key| self.live.needs_read(key) && !is_record(&self.live, key)).cloned());
+        // A sync creates an application before its claims. Read at the same time, the claims could appear without it.
+        for (application, claims) in &self.order.receivers {
+            if claims.iter().any(|claim| keys.contains(claim)) {
+                keys.remove(application);
+            }
+        }
         let version =
             |key| self.archive.find(key).map_or("", |index| self.archive.items[index].api_version());
         keys.iter().filter_map(|key| self.live.target(key, version(key))).collect()

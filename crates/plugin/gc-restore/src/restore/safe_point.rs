@@ -157,7 +157,7 @@ impl Restore {
     /// Holds back each application that would get both empty and rescued disks, unless the user has named it. A hold
     /// lasts for the whole run, because the plan has no safe point for that application.
     pub(crate) fn hold_mixed(&mut self) {
-        if self.order.receivers.is_empty() {
+        if self.order.receivers.is_empty() || !mixed::is_possible(&self.view()) {
             return;
         }
         let returning = self.returning();
