@@ -427,3 +427,25 @@ fn restart_is_no_difference() {
     lab.then(&install(json!({"annotations": {"kubectl.kubernetes.io/restartedAt": "2027-01-01T00:00:00Z"}})));
     lab.says("undo deployment/web --replace --yes", 0, "Nothing to do");
 }
+
+#[test]
+fn failed_search_for_the_oldest_version_is_a_gap() {
+    let status =
+        |code| Effect::Status { code, reason: "No".into(), message: "no".into(), retry_after_s: None };
+    let cases = [(Effect::CutBefore, true), (status(429), true), (status(500), true), (status(410), false)];
+    std::thread::scope(|threads| {
+        for (effect, is_gap) in cases {
+            // The command repeats a failed request after pauses.
+            threads.spawn(move || {
+                let lab = Lab::new(
+                    "ns/shop
+secret/key @shop",
+                );
+                let rule = FaultRule::new("*?*-probe*resourceVersion=*", effect);
+                lab.front.with(|server| server.faults.push(rule));
+                let output = lab.says("undo secret/other --yes", 1, "found no deletion");
+                assert_eq!(output.contains("requests have failed"), is_gap, "{output}");
+            });
+        }
+    });
+}

@@ -83,7 +83,7 @@ pub struct Past {
     /// One version of each resource that the server has.
     pub resources: Vec<ApiResource>,
     /// See [`Past::oldest`].
-    oldest: OnceLock<Result<u64, Gap>>,
+    oldest: OnceLock<Oldest>,
     /// The resource that is listed to find that version.
     probed: ApiResource,
     pub(crate) newest: u64,
@@ -163,30 +163,40 @@ impl Past {
         })
     }
 
-    /// The oldest version that can be listed. The first call takes several round trips. If these fail, this is the newest
-    /// version, and [`Past::read_each`] reports a gap.
+    /// The oldest version that is known to be listable. The first call takes several round trips. If one of these fails,
+    /// [`Past::read_each`] reports a gap.
     pub(crate) fn oldest(&self) -> u64 {
-        self.oldest.get_or_init(|| self.find_oldest()).clone().unwrap_or(self.newest)
+        self.oldest.get_or_init(|| self.find_oldest()).version
     }
 
     /// Whether `version` is known to be too old for a list. This sends no request.
     pub(crate) fn has_expired(&self, version: u64) -> bool {
-        matches!(self.oldest.get(), Some(Ok(oldest)) if version < *oldest)
+        self.oldest.get().is_some_and(|oldest| oldest.failure.is_none() && version < oldest.version)
     }
 
-    fn find_oldest(&self) -> Result<u64, Gap> {
+    fn find_oldest(&self) -> Oldest {
         let probe = Place::new(&self.probed, &self.home).named(PROBE_NAME);
-        first_version_in_rounds(1, self.newest, PROBES, |versions| {
+        let mut failure = None;
+        let found = first_version_in_rounds(1, self.newest, PROBES, |versions| {
             let replies = map_in_parallel(versions, |version| {
                 self.client.list_selected(probe.resource, probe.query(Some(version), true), &mut drop)
             });
             let listed = replies.iter().take_while(|reply| reply.is_ok()).count();
             match replies.into_iter().nth(listed) {
+                // A busy server may well have that version. The newer ones are still worth a search.
+                Some(Err(Error::Status(status))) if matches!(status.code, 429 | 500..) => {
+                    failure = Some(Error::Status(status).into());
+                    Ok(listed)
+                }
                 // The watch cache may still work if a server refuses old versions in its own way.
                 None | Some(Ok(_) | Err(Error::Status(_) | Error::Decode { .. })) => Ok(listed),
-                Some(Err(error)) => Err(error.into()),
+                Some(Err(error)) => Err(Gap::from(error)),
             }
-        })
+        });
+        match found {
+            Ok(version) => Oldest { version, failure },
+            Err(gap) => Oldest { version: self.newest, failure: Some(gap) },
+        }
     }
 
     /// Saves the requests that find out at which times objects were deleted.
@@ -324,7 +334,7 @@ impl Past {
                 result =
                     read(Place { namespace: &self.home, ..place }, &mut found).and(Err(Gap::OtherNamespaces));
             }
-            let failed_probe = self.oldest.get().and_then(|oldest| oldest.clone().err());
+            let failed_probe = self.oldest.get().and_then(|oldest| oldest.failure.clone());
             found.gaps.extend(result.err().or(failed_probe).map(|gap| (place.resource.to_string(), gap)));
             let (done, all) = &mut *lock(&all);
             all.merge(found);
@@ -333,6 +343,13 @@ impl Past {
         });
         all.into_inner().unwrap_or_else(PoisonError::into_inner).1
     }
+}
+
+/// The result of the search for the oldest version that can be listed.
+struct Oldest {
+    version: u64,
+    /// After a failed request, the server may have older versions too.
+    failure: Option<Gap>,
 }
 
 /// Calls `read` for all `versions` at once, and returns the results in their order.
