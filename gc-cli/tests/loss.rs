@@ -425,3 +425,18 @@ fn x10_finalizer_without_a_known_controller_names_its_loss() {
     let result: Value = serde_json::from_str(&run(&front, "preview delete stack/prod -o json").1).unwrap();
     assert!(result["finalizers"][0]["destroys"].is_string(), "{result}");
 }
+
+#[test]
+fn x10_large_release_is_read_with_lists() {
+    let [few, many] = [40, 400].map(|count| {
+        let (front, _) = start(&String::from_iter((0..count).map(|number| format!("cm/c{number} @shop\n"))));
+        let manifest =
+            |number| format!("---\n{{apiVersion: v1, kind: ConfigMap, metadata: {{name: c{number}}}}}\n");
+        store_release(&front, 1, &String::from_iter((0..count).map(manifest)));
+        front.with(|server| server.forget_requests());
+        let output = run(&front, "preview delete --helm web -o name").1;
+        assert_eq!(output.matches("configmap/").count(), count, "{output}");
+        front.with(|server| server.requests().count())
+    });
+    assert_eq!(few, many);
+}

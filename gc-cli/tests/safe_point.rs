@@ -2,7 +2,7 @@
 
 use std::sync::Mutex;
 
-use gc_tests::sim::ApiServer;
+use gc_tests::sim::{ApiServer, Effect, FaultRule};
 use serde_json::{Value, json};
 
 use crate::storage::{CLAIMS, Site, patch, path, text};
@@ -138,4 +138,24 @@ fn x10_many_disks_share_their_lists() {
     });
     // Claims that are bound in different rounds take a list for each round.
     assert!(few.iter().zip(many).all(|(few, many)| many <= few + 3), "{few:?} {many:?}");
+}
+
+#[test]
+fn x10_stopped_sets_are_named_after_one_failed_list() {
+    let site = Site::new("ns/bank\nns/cafe");
+    let spec = json!({"replicas": 0, "volumeClaimTemplates": [{"metadata": {"name": "data"}}]});
+    for namespace in ["bank", "cafe", "shop"] {
+        let set = json!({"metadata": {"name": namespace}, "spec": spec});
+        site.apply(&format!("post /apis/apps/v1/namespaces/{namespace}/statefulsets {set}"));
+        site.apply(&format!("disk {namespace}/data-{namespace}-0 Delete"));
+    }
+    site.apply("disk shop/data-shop-1 Delete");
+    site.run("delete pvc --all -A --keep-volumes --yes --save DIR");
+    let output = site.run_beside("restore -f DIR --yes", |server| {
+        if server.objects(CLAIMS).len() == 4 && server.faults.is_empty() {
+            server.faults.push(FaultRule::new("*/bank/statefulsets", Effect::CutBefore));
+        }
+    });
+    let steps = ["cafe --replicas=1 -n cafe", "shop --replicas=2 -n shop", "statefulset bank"];
+    assert_eq!(steps.map(|step| output.contains(step)), [true, true, false], "{output}");
 }
