@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use gc_api::{ObjectExt, Reference};
+use gc_api::{ObjectExt, Reference, is_built_in};
 use gc_deployers::sync::deployers_of;
 use gc_print::Command;
 use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Preparation, Prepared, Reason, Restore};
@@ -196,7 +196,9 @@ impl<'a> Plan<'a> {
             "--replace changes only Secrets, ConfigMaps and claims. To exchange another object, such as {key}, delete \
              the newer one. This shows what goes with it, saves it, and asks:"
         );
-        out.todo(&text, Command::plugin("delete").object(&object));
+        // An operator can erase or delete disks that its object does not own. Only this flag looks for them.
+        let delete = if is_built_in(&key.group) { "delete" } else { "delete --keep-volumes" };
+        out.todo(&text, Command::plugin(delete).object(&object));
         out.todo("Then:", self.arguments.files_only().object(&object));
         true
     }
