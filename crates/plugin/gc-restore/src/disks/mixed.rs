@@ -44,8 +44,9 @@ enum Disk {
 
 /// Whether a disk of any application lacks its data. Otherwise [`find`] finds nothing.
 pub(crate) fn is_possible(view: &View<'_>) -> bool {
-    let claims =
-        BTreeSet::from_iter(BTreeSet::from_iter(view.order.receivers.values()).into_iter().flatten());
+    // The StatefulSets of one application all have the same claims.
+    let applications = BTreeSet::from_iter(view.order.receivers.values());
+    let claims = BTreeSet::from_iter(applications.into_iter().flatten());
     claims.into_iter().any(|claim| matches!(disk(view, claim), Disk::Empty | Disk::Substitute))
 }
 
