@@ -66,7 +66,7 @@ fn x3_every_failed_read_is_reported() {
         assert!(!run(&front, command).0.ends_with("exit status 1\n"), "{command}");
         let mut targets: Vec<String> =
             front.with(|server| server.requests().map(|it| it.target.clone()).collect());
-        // The time of the server is optional, and `release` assumes the worst about the owner that it removes.
+        // `release` assumes the worst about the owner that it removes.
         targets.retain(|it| !(command.starts_with("release") && it.ends_with("deployments/web")));
         // Lists of a whole namespace share their code, so one of them stands for all.
         targets.retain(|it| {

@@ -437,10 +437,7 @@ fn failed_search_for_the_oldest_version_is_a_gap() {
         for (effect, is_gap) in cases {
             // The command repeats a failed request after pauses.
             threads.spawn(move || {
-                let lab = Lab::new(
-                    "ns/shop
-secret/key @shop",
-                );
+                let lab = Lab::new("ns/shop\nsecret/key @shop");
                 let rule = FaultRule::new("*?*-probe*resourceVersion=*", effect);
                 lab.front.with(|server| server.faults.push(rule));
                 let output = lab.says("undo secret/other --yes", 1, "found no deletion");

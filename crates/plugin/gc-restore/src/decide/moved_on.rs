@@ -41,8 +41,11 @@ pub(crate) fn objection(view: &View<'_>, item: &Item) -> Option<Objection> {
 pub(crate) fn claims_on_newer_disks<'a>(view: &View<'a>, application: &Key) -> impl Iterator<Item = &'a Key> {
     let is_missing = view.restored(application).is_some() && view.staying(application).is_none();
     let claims = view.order.receivers.get(application).filter(|_| is_missing);
-    let newer = all_claims_on_newer_disks(view);
-    claims.filter(|_| !newer.is_empty()).into_iter().flatten().filter(|claim| newer.contains(claim))
+    claims.into_iter().flat_map(|claims| {
+        let newer = claims.intersection(all_claims_on_newer_disks(view));
+        // The application's own key outlives the view's.
+        newer.filter_map(|claim| claims.get(claim))
+    })
 }
 
 fn all_claims_on_newer_disks<'v>(view: &'v View<'_>) -> &'v BTreeSet<Key> {

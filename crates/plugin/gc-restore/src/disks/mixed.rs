@@ -42,7 +42,7 @@ enum Disk {
     Other,
 }
 
-/// Whether a disk of any application lacks its data. Otherwise [`find`] finds nothing.
+/// Whether a disk of any application may lack its data. If none does, the slower [`find`] finds nothing.
 pub(crate) fn is_possible(view: &View<'_>) -> bool {
     // The StatefulSets of one application all have the same claims.
     let applications = BTreeSet::from_iter(view.order.receivers.values());

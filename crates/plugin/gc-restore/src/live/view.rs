@@ -48,7 +48,7 @@ pub(crate) struct Searches {
     pub(crate) newer_applications: OnceCell<Vec<Key>>,
     claims_awaiting_reservation: OnceCell<BTreeSet<Key>>,
     going_claims: OnceCell<BTreeSet<Key>>,
-    /// For each application, in their order: its item if it is yet to be created.
+    /// One entry for each of [`Order::receivers`]: the index of its saved item, or `None` if it need not be created.
     missing_applications: OnceCell<Vec<Option<usize>>>,
 }
 
