@@ -2,7 +2,7 @@
 # docs/install.md#the-image has the commands. The image of a release comes from deploy/Dockerfile.
 
 # The compiler runs natively and cross-compiles for `--platform`, so the build needs no emulator.
-FROM --platform=$BUILDPLATFORM docker.io/library/rust:1.95-slim-bookworm AS build
+FROM --platform=$BUILDPLATFORM docker.io/library/rust:1.100-slim-bookworm AS build
 ARG BUILDARCH
 ARG TARGETARCH
 RUN set -e; \

@@ -24,7 +24,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - steps: format clippy lint doc audit released-examples programs package msrv k8s-openapi kube-examples
+          - steps: format clippy lint doc audit released-examples programs package k8s-openapi kube-examples
           - steps: test fuzz playground
           - steps: small-worlds simulate mistakes
           - steps: e2e

@@ -29,8 +29,8 @@ jobs:
           - steps: bench
           - steps: kind
           - steps: kine
-          - steps: kubernetes-1-35
-          - steps: kubernetes-1-37
+          - steps: kubernetes-1-34
+          - steps: kubernetes-1-38
           - steps: mutants
           - steps: deny
     uses: ./.github/workflows/steps.yaml

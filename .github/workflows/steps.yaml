@@ -16,9 +16,9 @@ permissions:
 
 env:
   # A fixed version, because each release of clippy adds lints.
-  RUSTUP_TOOLCHAIN: 1.95.0
+  RUSTUP_TOOLCHAIN: 1.100.1
   # The runner's Go downloads this version, and runs it.
-  GOTOOLCHAIN: go1.26.8
+  GOTOOLCHAIN: go1.27.5
 
 # The runner's image has rustup, Go, Node.js, Python, Docker, jq, openssl, shellcheck and Chromium.
 jobs:
@@ -38,12 +38,12 @@ jobs:
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt --no-self-update
           cargo fetch --locked
       - name: Install micromamba, with which .ci/install-tools pins Helm, kubectl and actionlint
-        uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3.2.1
         with:
           init-shell: none
       # A job builds only the servers that it needs, so each has its own key.
       - name: Cache the servers
-        uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        uses: actions/cache@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
         with:
           path: target/rig
           key: rig-${{ env.GOTOOLCHAIN }}-${{ hashFiles('tests/suites/src/support/rig/build.rs', 'tests/suites/go/**') }}-${{ inputs.steps }}

@@ -182,7 +182,6 @@ func TestUnavailableServerIsAskedAgain(t *testing.T) {
 func TestStalledDownloadEnds(t *testing.T) {
 	setDuration(t, &stallTimeout, 20*time.Millisecond)
 	for _, sendsHeader := range []bool{false, true} {
-		sendsHeader := sendsHeader
 		newRelease(t)
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 			if sendsHeader {

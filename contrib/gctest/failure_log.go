@@ -52,7 +52,7 @@ func (c *Collector) logOnFailure(t TB, namespaces []string, includesStart bool) 
 	})
 }
 
-// watchForCleanUp notes when the package testing begins to call the test's clean-up functions. From Go 1.24 on, it cancels
+// watchForCleanUp notes when the package testing begins to call the test's clean-up functions. It cancels
 // the test's context then. Ginkgo gives no such sign.
 func (c *Collector) watchForCleanUp(t TB, test *testLog) {
 	withContext, hasContext := t.(interface{ Context() context.Context })

@@ -1,6 +1,6 @@
 module gc-daemon.invalid/gctest
 
-go 1.20
+go 1.27
 
 require (
 	k8s.io/apimachinery v0.26.0

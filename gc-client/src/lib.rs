@@ -30,6 +30,7 @@ pub use login::kubectl_flags::KubectlFlags;
 pub use settings::error::ConfigError;
 pub use settings::files::{decode_text, file_error, read_file};
 pub use settings::yaml::{exceeded_yaml_limit, yaml_options};
+pub use tls::certificates::crypto_provider;
 pub use tls::connector::CONNECTION_REFUSED;
 pub use watch::{Reflector, ReflectorOptions, list_watch};
 pub use wire::fields::Fields;

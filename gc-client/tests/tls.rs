@@ -62,9 +62,9 @@ fn r1_plain_server_behind_an_https_proxy() {
     let authority = Authority::new("right");
     let proxy = Server::tls(authority.server_config(&["127.0.0.1"], None), version);
     let cluster = format!("{}\nproxy-url: {}", authority.cluster("http://prod.example"), proxy.url());
-    // The test server is not a real proxy, so only the first request matters.
-    _ = server_version(&client(&cluster));
-    assert_eq!(proxy.lines().first().map(String::as_str), Some("CONNECT prod.example:80"));
+    // Like kubectl, the client asks for a tunnel only if the server has TLS.
+    assert_eq!(server_version(&client(&cluster)), Ok("v1.36.3".into()));
+    assert_eq!(proxy.lines().first().map(String::as_str), Some("GET http://prod.example/version"));
 }
 
 #[test]

@@ -29,6 +29,9 @@ use signal_hook::low_level::raise;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_feature = "crt-static"))]
 #[global_allocator]
 static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
+// Otherwise Cargo calls the dependency unused.
+#[cfg(all(target_os = "linux", target_env = "gnu", not(target_feature = "crt-static")))]
+use dlmalloc as _;
 
 /// Exits with 0 after a signal or a completed command, 1 after an error, and 2 for an invalid flag (R8).
 fn main() -> ExitCode {

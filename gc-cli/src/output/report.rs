@@ -122,7 +122,7 @@ impl<'a> Report<'a> {
     ) -> io::Result<()> {
         let mut bytes = Vec::new();
         write(&mut bytes)?;
-        self.push(Block::Verbatim(String::from_utf8_lossy(&bytes).into_owned()));
+        self.push(Block::Verbatim(String::from_utf8_lossy_owned(bytes)));
         Ok(())
     }
 

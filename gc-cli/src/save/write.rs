@@ -24,9 +24,7 @@ pub(super) fn replace<'a>(path: &Path, parts: impl Iterator<Item = &'a str>) -> 
 
 /// Neither `-f DIRECTORY` nor `-f *.yaml` finds what a killed process leaves behind under the returned name.
 fn write_partial<'a>(path: &Path, parts: impl Iterator<Item = &'a str>) -> io::Result<PathBuf> {
-    let mut partial = path.as_os_str().to_owned();
-    partial.push(".partial");
-    let (partial, file) = first_free(Path::new(&partial), create_private)?;
+    let (partial, file) = first_free(&path.with_added_extension("partial"), create_private)?;
     fill(file, parts).inspect_err(|_| _ = fs::remove_file(&partial))?;
     Ok(partial)
 }

@@ -34,7 +34,7 @@ pub(crate) fn is_loopback(host: &str) -> bool {
 }
 
 pub(crate) fn without_brackets(host: &str) -> &str {
-    host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host)
+    host.strip_circumfix('[', ']').unwrap_or(host)
 }
 
 /// Whether an entry of `NO_PROXY` matches `host` and `port`. An entry can be `*`, an address, a CIDR block
@@ -56,7 +56,7 @@ fn matches(entry: &str, host: &str, port: u16) -> bool {
         return address == Some(wanted);
     }
     let (name, host) = (name.to_ascii_lowercase(), host.to_ascii_lowercase());
-    let domain = name.strip_prefix('*').unwrap_or(&name);
+    let domain = name.trim_prefix('*');
     match domain.strip_prefix('.') {
         Some(_) => host.ends_with(domain),
         None => host == domain || host.strip_suffix(domain).is_some_and(|rest| rest.ends_with('.')),

@@ -338,7 +338,7 @@ fn explain_tls(error: &rustls::Error) -> String {
         // A server whose key is not supported ends the handshake before it shows its certificate.
         rustls::Error::AlertReceived(AlertDescription::HandshakeFailure) => {
             return format!(
-                "TLS: the server has refused the handshake, probably because its key is ECDSA P-521; use {SUPPORTED_KEYS}"
+                "TLS: the server has refused the handshake, probably because its key is ML-DSA or ECDSA P-521; use {SUPPORTED_KEYS}"
             );
         }
         rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer) => {

@@ -143,6 +143,9 @@ mod tests {
         // The 404 for an unknown resource has empty details, so it must not prove that the object is absent.
         let unknown = br#"{"kind":"Status","apiVersion":"v1","reason":"NotFound","code":404,"details":{}}"#;
         assert!(!parse_status(404, None, unknown).proves_absent(&pods(), "a"));
+        // Kubernetes 1.38 answers this for a path that it does not serve.
+        let no_path = br#"{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Failure","message":"404 page not found","reason":"NotFound","code":404}"#;
+        assert!(!parse_status(404, None, no_path).proves_absent(&pods(), "a"));
     }
 
     #[test]

@@ -69,7 +69,7 @@ impl Authority {
     }
 
     fn config(leaf: &Leaf, clients: Option<&Authority>) -> ServerConfig {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = gc_client::crypto_provider();
         let builder = ServerConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
             .unwrap();
@@ -99,21 +99,18 @@ impl Leaf {
         Leaf { certificate: params.self_signed(&key).unwrap().pem(), key: key.serialize_pem() }
     }
 
-    /// A certificate in X.509 v1, made by cutting the version out of one without extensions. That breaks its signature,
+    /// A certificate in X.509 v1, made by removing the version and the extensions. That breaks its signature,
     /// so only the client accepts it. The end-to-end tests use a real one.
     pub fn version_1(until: i32) -> Leaf {
         let mut params = CertificateParams::default();
         params.not_after = date_time_ymd(until, 1, 1);
         let key = KeyPair::generate().unwrap();
-        let mut der = params.self_signed(&key).unwrap().der().to_vec();
-        assert_eq!(
-            (&der[..2], &der[4..6], &der[7..12]),
-            (&[0x30, 0x82][..], &[0x30, 0x81][..], &[0xa0, 3, 2, 1, 2][..])
-        );
-        der.drain(7..12);
-        der[6] -= 5;
-        let length = u16::try_from(der.len() - 4).unwrap();
-        der[2..4].copy_from_slice(&length.to_be_bytes());
+        let mut parts = Vec::<Any>::from_der(params.self_signed(&key).unwrap().der()).unwrap();
+        let fields: Vec<Any> = parts[0].decode_as().unwrap();
+        // The version and the extensions are the only fields with a context-specific tag.
+        let fields: Vec<Any> = fields.into_iter().filter(|it| !it.tag().is_context_specific()).collect();
+        parts[0] = Any::encode_from(&fields).unwrap();
+        let der = parts.to_der().unwrap();
         let base64 = BASE64_STANDARD.encode(der);
         let certificate = format!("-----BEGIN CERTIFICATE-----\n{base64}\n-----END CERTIFICATE-----\n");
         Leaf { certificate, key: key.serialize_pem() }

@@ -177,8 +177,8 @@ impl Monitor {
             self.lost = self.lost.saturating_add(1);
             is_newly_lost = self.is_synced && self.lost == LOST_MIN;
         }
-        self.needs_new_reader =
-            matches!(error, Error::Status(status) if status.code == 404 && !status.is_status);
+        // A list or watch names no object, so each 404 is about its path. From Kubernetes 1.38, it has a Status too.
+        self.needs_new_reader = matches!(error, Error::Status(status) if status.code == 404);
         let error = error.to_string();
         let is_other = self.last_error.as_ref() != Some(&error);
         self.last_error = Some(error);

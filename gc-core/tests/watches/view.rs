@@ -166,6 +166,7 @@ impl World {
             (kind, "resumes") => self.shows(kind, &WatchEvent::Resumed),
             (kind, "sends-a-bookmark") => self.shows(kind, &WatchEvent::Bookmark("51".into())),
             (kind, "refuses") => self.answers(kind, 403, String::new()),
+            (kind, "answers-404") => self.answers(kind, 404, "404 page not found".into()),
             (kind, "answers-500") => self.answers(kind, 500, String::new()),
             (kind, "cannot-convert") => {
                 self.answers(kind, 500, format!("conversion webhook for {objects}, Kind=Widget failed"));
@@ -320,6 +321,20 @@ fn s8_a_defined_kind_keeps_its_watch() {
         DEFINITIONS deletes widgets.example.com; discovery names configmaps DEFINITIONS
         > ends widgets.example.com
         discovery names configmaps DEFINITIONS
+    "#]]);
+}
+
+/// From Kubernetes 1.38, the 404 for a path that is not served is a Status.
+#[test]
+fn s2_404_with_a_status_replaces_the_reader() {
+    check(expect![[r#"
+        discovery names configmaps
+        > watches configmaps
+        configmaps lists
+        > collecting: everything is listed
+        configmaps answers-500; discovery names configmaps
+        configmaps answers-404; discovery names configmaps
+        > watches configmaps
     "#]]);
 }
 

@@ -86,8 +86,7 @@ pub fn outline(message: &str) -> String {
             None => outline.push(c),
         }
     }
-    outline
-        .truncate((0..=outline.len().min(200)).rev().find(|at| outline.is_char_boundary(*at)).unwrap_or(0));
+    outline.truncate(outline.floor_char_boundary(200));
     outline
 }
 

@@ -50,7 +50,6 @@ pub type Measure<'m> = &'m (dyn Fn(&mut dyn FnMut()) -> u64 + Sync);
 /// # Panics
 ///
 /// If a target fails, no target has the requested name, or `GC_TESTS_FUZZ` is invalid.
-#[expect(clippy::panic, reason = "a test fails by panicking")]
 pub fn check(targets: &[Target], plan: &Plan, measure: Measure<'_>) {
     let setting = std::env::var("GC_TESTS_FUZZ").unwrap_or_default();
     let Some(plan) = plan.clone().changed_by(&setting) else {

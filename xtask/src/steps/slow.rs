@@ -42,7 +42,7 @@ pub(super) fn extra() -> Vec<Step> {
         Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["tools", "build"]),
         // `cargo test` uses the seed 1.
         Step::new("fuzz", &[&format!("{SUITES} fuzz --seed 2 --cases 2000")]).needs(&["build"]),
-        // With the oldest client-go and Go language that gctest supports.
+        // With the oldest client-go that gctest supports.
         Step::new("gctest-oldest", &["CGO_ENABLED=0 go -C contrib/gctest vet -trimpath ."]),
         // Takes longer if a change of the decisions hides a mistake from the seed that found it before.
         Step::new("mistakes", &[&format!("{SIMULATE} --mistakes")]).needs(&["optimized"]),
@@ -55,7 +55,6 @@ pub(super) fn extra() -> Vec<Step> {
             ],
         ),
         Step::new("kube-examples", &[".ci/kube-examples"]),
-        Step::new("msrv", &[".ci/msrv"]),
     ];
     steps.map(|step| Step { tier: Tier::Extra, ..step }).into()
 }
@@ -91,8 +90,8 @@ pub(super) fn scheduled() -> Vec<Step> {
         Step::new("replays", &[&format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} --only public_replays")])
             .needs(&["tools", "build"]),
         with_servers("kine", "--storage kine"),
-        with_servers("kubernetes-1-35", "--kubernetes 1.35"),
-        with_servers("kubernetes-1-37", "--kubernetes 1.37"),
+        with_servers("kubernetes-1-34", "--kubernetes 1.34"),
+        with_servers("kubernetes-1-38", "--kubernetes 1.38"),
         Step::new("all-worlds", &[&format!("{SIMULATE} --small-worlds all")])
             .needs(&["optimized"]),
         Step::new("soak", &["cargo xtask soak"]),
@@ -101,7 +100,7 @@ pub(super) fn scheduled() -> Vec<Step> {
         Step::new(
             "kind",
             &[
-                "GOBIN=$PWD/target/tools/bin go install sigs.k8s.io/kind@v0.30.0",
+                "GOBIN=$PWD/target/tools/bin go install sigs.k8s.io/kind@v0.33.0",
                 "cargo xtask e2e --provider kind --image kindest/node:v1.34.3",
             ],
         )

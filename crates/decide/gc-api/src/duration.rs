@@ -11,7 +11,7 @@ pub fn parse_duration(text: &str) -> Option<SignedDuration> {
 /// Parses the durations of Go that jiff refuses: `0`, `.5s`, a fraction before the last unit, and units in any order.
 fn go_duration(text: &str) -> Option<SignedDuration> {
     let is_number = |letter: char| letter.is_ascii_digit() || letter == '.';
-    let mut rest = text.strip_prefix(['-', '+']).unwrap_or(text);
+    let mut rest = text.trim_prefix(['-', '+']);
     if rest == "0" {
         return Some(SignedDuration::ZERO);
     }

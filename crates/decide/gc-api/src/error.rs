@@ -70,8 +70,8 @@ pub struct Status {
     pub group: String,
     /// `details.uid`. Empty if it is missing.
     pub uid: String,
-    /// Whether the body was a `v1` Status. A plain-text 404 means that the path is not served, and proves nothing about
-    /// any object.
+    /// Whether the body was a `v1` Status. That alone proves nothing about an object: from Kubernetes 1.38, the 404 for
+    /// a path that is not served is a Status too.
     pub is_status: bool,
     /// From the header `Retry-After` or from `details.retryAfterSeconds`.
     pub retry_after: Option<Duration>,

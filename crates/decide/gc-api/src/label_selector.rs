@@ -90,8 +90,7 @@ fn requirement(text: &str) -> Option<(String, Requirement)> {
     let operator =
         ["==", "!=", "=", ">", "<", "in", "notin"].into_iter().find(|operator| rest.starts_with(operator));
     let operand = rest[operator.map_or(0, str::len)..].trim_start();
-    let set =
-        || operand.strip_prefix('(')?.strip_suffix(')')?.split(',').map(value).collect::<Option<Vec<_>>>();
+    let set = || operand.strip_circumfix('(', ')')?.split(',').map(value).collect::<Option<Vec<_>>>();
     let requirement = match operator {
         None if rest.is_empty() => Requirement::Exists(!is_negated),
         _ if is_negated => return None,

@@ -24,8 +24,7 @@ pub fn list_names(names: impl IntoIterator<Item: Display>, count: usize, shown_m
 
 /// The start of `text` that has at most `bytes_max` bytes, and ends at a character boundary.
 pub fn truncate(text: &str, bytes_max: usize) -> &str {
-    let end = (0..=bytes_max.min(text.len())).rfind(|end| text.is_char_boundary(*end));
-    text.get(..end.unwrap_or_default()).unwrap_or_default()
+    &text[..text.floor_char_boundary(bytes_max)]
 }
 
 /// Like [`truncate`], but a truncated text ends with `…`, which counts towards `bytes_max`.

@@ -214,7 +214,7 @@ impl Intent {
             Intent::Matching => {
                 let mut kinds = BTreeSet::new();
                 deletions.iter().all(|it| kinds.insert((&it.first.id.group, &it.first.id.kind)))
-                    && deletions.windows(2).all(|pair| are_close(pair[1].period, pair[0].period))
+                    && deletions.array_windows().all(|[last, next]| are_close(next.period, last.period))
             }
             Intent::Named => is_each_once,
             Intent::Since(time_s) => {

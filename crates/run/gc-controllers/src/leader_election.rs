@@ -380,7 +380,7 @@ impl LeaseClient {
                 };
                 let cause = match error {
                     // For an unknown path, a server can list all of its paths.
-                    Error::Status(status) if status.code == 404 && !status.is_status => {
+                    Error::Status(status) if status.code == 404 && status.name.is_empty() => {
                         "its path is not found".to_owned()
                     }
                     error => error.to_string(),

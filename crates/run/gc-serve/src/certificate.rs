@@ -89,7 +89,7 @@ fn server_config(
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
 ) -> Result<Arc<ServerConfig>, rustls::Error> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = gc_client::crypto_provider();
     let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
     builder.with_no_client_auth().with_single_cert(chain, key).map(Arc::new)
 }

@@ -57,7 +57,7 @@ impl Guard {
 
     fn trusting(without_token: Trusted) -> io::Result<Guard> {
         let mut bytes = [0; 16];
-        let random = rustls::crypto::ring::default_provider().secure_random;
+        let random = gc_client::crypto_provider().secure_random;
         random.fill(&mut bytes).map_err(|_| io::Error::other("the system gives no random numbers"))?;
         Ok(Guard { token: format!("{:032x}", u128::from_be_bytes(bytes)), without_token })
     }

@@ -251,7 +251,7 @@ impl SharedJournal {
         journal.stored_records().for_each(|record| restorer.add(&record));
         restore_owners(&mut all, file, BTreeSet::new());
         // Unless a file was dropped, the files have all entries of this process.
-        let started_at = Some(journal.started_at()).filter(|_| !file.may_have_dropped_files());
+        let started_at = (!file.may_have_dropped_files()).then(|| journal.started_at());
         let begin = oldest.into_iter().chain(started_at).fold(journal.complete_since_time(), Timestamp::min);
         let mut deletions = all.deleted(query, may_list);
         deletions.complete_since = deletions.complete_since.max(begin);

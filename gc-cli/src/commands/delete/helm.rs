@@ -113,6 +113,6 @@ impl Helm {
                 message.trim_start_matches("Error: ")
             )));
         }
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        Ok(String::from_utf8_lossy_owned(output.stdout))
     }
 }

@@ -110,7 +110,7 @@ fn without_identity(answer: &str, object: &Selected) -> String {
     let mut words = Vec::new();
     for word in answer.split_whitespace().map(|word| word.trim_end_matches([',', '.', ':', ';'])) {
         if !is_age(word) && word != object.meta.uid {
-            words.push(word.strip_suffix(&own_name).unwrap_or(word));
+            words.push(word.trim_suffix(&own_name));
         }
     }
     words.join(" ")

@@ -14,14 +14,16 @@ pub(super) fn as_kubectl_reads(text: &str) -> Cow<'_, str> {
     let (mut rewritten, mut copied) = (String::new(), 0);
     // The real parser reports the errors.
     for (event, span) in Parser::new_from_str(text).map_while(Result::ok) {
-        let (Event::Scalar(_, style, _, None), Some(range)) = (event, span.byte_range()) else { continue };
+        let (Event::Scalar { style, tag: None, .. }, Some(range)) = (event, span.byte_range()) else {
+            continue;
+        };
         let (Some(before), Some(source)) = (text.get(copied..range.start), text.get(range.clone())) else {
             continue;
         };
         let replacement = match style {
-            ScalarStyle::Plain => plain(source),
-            ScalarStyle::Literal => without_indentation(source, span.start.col()),
-            ScalarStyle::SingleQuoted => without_indentation(source, usize::MAX),
+            ScalarStyle::Plain { .. } => plain(source),
+            ScalarStyle::Literal { .. } => without_indentation(source, span.start.col()),
+            ScalarStyle::SingleQuoted { .. } => without_indentation(source, usize::MAX),
             _ => None,
         };
         if let Some(replacement) = replacement {

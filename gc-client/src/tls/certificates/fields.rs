@@ -5,6 +5,7 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
 use x509_cert::der::asn1::{ObjectIdentifier, Uint};
+use x509_cert::der::oid::db::fips204::{ID_ML_DSA_44, ID_ML_DSA_65, ID_ML_DSA_87};
 use x509_cert::der::oid::db::rfc5280::{ANY_EXTENDED_KEY_USAGE, ID_KP_SERVER_AUTH};
 use x509_cert::der::oid::db::rfc5912::{ID_EC_PUBLIC_KEY, RSA_ENCRYPTION, SECP_224_R_1, SECP_521_R_1};
 use x509_cert::ext::pkix::ExtendedKeyUsage;
@@ -61,6 +62,7 @@ pub(super) fn unsupported_key(certificate: &CertificateDer<'_>) -> Option<String
             SECP_521_R_1 => Some("ECDSA P-521".to_owned()),
             _ => None,
         },
+        ID_ML_DSA_44 | ID_ML_DSA_65 | ID_ML_DSA_87 => Some("ML-DSA".to_owned()),
         _ => None,
     }
 }

@@ -22,6 +22,12 @@ use crate::tls::pem::{Material, PemText, TlsSettings};
 /// The keys that ring supports, for error messages.
 pub(crate) const SUPPORTED_KEYS: &str = "an RSA (2048 bits or more), ECDSA P-256, P-384 or Ed25519 key";
 
+/// The cryptography of all TLS connections, also of those that gc-daemon accepts.
+#[expect(deprecated, reason = "ring has no post-quantum algorithms, but is much smaller than AWS-LC")]
+pub fn crypto_provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
+
 /// Builds the TLS configuration. Invalid certificates and keys fail here instead of at the first connection.
 pub(crate) fn client_config(
     settings: &TlsSettings,
@@ -29,7 +35,7 @@ pub(crate) fn client_config(
     proxy: Option<&ureq::Proxy>,
 ) -> Result<Arc<ClientConfig>, ConfigError> {
     let location = &settings.cluster_location;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = crypto_provider();
     let builder = ClientConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()
         .map_err(|e| location.error(&e.to_string(), "report this: the TLS library offers no protocol"))?;

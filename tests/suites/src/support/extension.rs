@@ -103,7 +103,7 @@ fn tls(names: Vec<String>) -> Result<(ServerConfig, String)> {
     let cannot = || "cannot make a certificate".to_owned();
     let own = rcgen::generate_simple_self_signed(names).doing(cannot)?;
     let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(own.signing_key.serialize_der()));
-    let config = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    let config = ServerConfig::builder_with_provider(gc_client::crypto_provider())
         .with_safe_default_protocol_versions()
         .doing(cannot)?
         .with_no_client_auth()

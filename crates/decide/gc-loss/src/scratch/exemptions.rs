@@ -61,7 +61,7 @@ pub struct ExemptOwner {
 impl ExemptOwner {
     /// Reads the written form. A valid one is safe in a shell and in YAML.
     pub fn parse(text: &str) -> Option<ExemptOwner> {
-        let name = text.strip_suffix(DIRECT).unwrap_or(text);
+        let name = text.trim_suffix(DIRECT);
         let is_word = |word: &str| {
             word.starts_with(|c: char| c.is_ascii_alphanumeric())
                 && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')

@@ -121,7 +121,7 @@ impl Volume<'_> {
     /// force, which [`Volume::release_probe`] shows.
     pub fn countdown_if_claim_goes(&self, now_s: i64) -> Option<Countdown> {
         let is_marked = self.mark().stops_release() && self.policy == Reclaim::Delete && !self.is_in_trash;
-        Some(Countdown::new(self.period_s()?, now_s)).filter(|_| is_marked)
+        is_marked.then_some(Countdown::new(self.period_s()?, now_s))
     }
 
     /// When somebody has deleted the volume, if it was in the trash by then. That frees it at once.

@@ -126,8 +126,8 @@ fn with_volume(
         }
         _ => {}
     }
-    let reuse =
-        Some(rebinds(key, object)).filter(|_| live.is_none_or(|live| live.uid() != claim.object.uid()));
+    let is_claim_gone = live.is_none_or(|live| live.uid() != claim.object.uid());
+    let reuse = is_claim_gone.then(|| rebinds(key, object));
     let mut doubts = searched.cloned().into_iter().chain(reuse).chain(made_again(view, key));
     match doubts.find(is_doubt) {
         Some(finding @ DiskFinding::Wiped(_)) => return lost(finding),

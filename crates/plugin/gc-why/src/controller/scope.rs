@@ -40,7 +40,7 @@ fn of_flags(workload: &Value, container: &Value) -> Option<(Vec<String>, Setting
         words.clone().any(|word| known!(Habit::WatchesByFlag(it) => *it).any(|it| word.ends_with(it)));
     let mut found: Option<(Vec<String>, Setting)> = None;
     for (flag, text) in words.map(|it| it.split_once('=').unwrap_or((it, ""))) {
-        let variable = text.strip_prefix("$(").and_then(|it| it.strip_suffix(')'));
+        let variable = text.strip_circumfix("$(", ')');
         let text = match variable {
             Some(name) => {
                 container.items("env").iter().find(|it| it["name"] == name).and_then(|it| value(workload, it))

@@ -65,6 +65,6 @@ fn is_frame(text: &str) -> bool {
 
 /// For example `java.io.IOException: closed`, or `KeyError: 'id'`.
 fn is_exception(text: &str) -> bool {
-    let class = text.strip_prefix("Caused by: ").unwrap_or(text).split(": ").next().unwrap_or_default();
+    let class = text.trim_prefix("Caused by: ").split(": ").next().unwrap_or_default();
     !class.contains(' ') && ["Exception", "Error"].iter().any(|it| class.ends_with(it) && class != *it)
 }

@@ -125,7 +125,7 @@ impl<'a> Line<'a> {
         let (_, value) = self.fields.iter().find(|(key, _)| key.eq_ignore_ascii_case(kind))?;
         let subject = value.as_str().or(value["name"].as_str())?;
         // The field `namespace` says where an object is.
-        Some(subject).filter(|_| kind != "Namespace")
+        (kind != "Namespace").then_some(subject)
     }
 
     /// Whether its program calls it no more than information.
@@ -243,7 +243,7 @@ fn without_header(text: &str) -> (Option<Level>, &str) {
         // client-go begins with the place of its caller.
         let place = rest.split_once(": ").filter(|(place, _)| place.contains(".go:") && !place.contains(' '));
         let rest = place.map_or(rest, |(_, rest)| rest);
-        let quoted = rest.trim_end().strip_prefix('"').and_then(|it| it.strip_suffix('"'));
+        let quoted = rest.trim_end().strip_circumfix('"', '"');
         return (level_of(letter), quoted.unwrap_or(rest));
     }
     let mut rest = text.trim_start();

@@ -83,7 +83,7 @@ fn collect<'a>(path: &str, value: &'a Value, namespace: &'a str, found: &mut Vec
 
 fn stem(key: &str) -> String {
     let endings = ["refs", "ref", "references", "reference", "names", "name", "id"];
-    endings.iter().fold(key.to_lowercase(), |key, it| key.strip_suffix(it).unwrap_or(&key).to_owned())
+    endings.iter().fold(key.to_lowercase(), |key, it| key.trim_suffix(it).to_owned())
 }
 
 /// Whether the controller of `object` works in another cluster, so that the names in its status are not about this one.

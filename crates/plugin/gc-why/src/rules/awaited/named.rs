@@ -160,7 +160,7 @@ fn is_about(message: &Message, other: &Value, object: &Value) -> bool {
     let is_marked = |(at, _): (usize, &str)| {
         let before = message.text[..at].trim_end().to_lowercase();
         let bare = before.trim_end_matches(['"', '\'', '[', '/', ':', ',', '=', ' ']);
-        let noun = bare.strip_suffix(other.namespace()).unwrap_or(bare).trim_end_matches(['"', ' ']);
+        let noun = bare.trim_suffix(other.namespace()).trim_end_matches(['"', ' ']);
         noun.ends_with(&kind)
             || noun.trim_end_matches('s').ends_with(&kind)
             || (bare != before && name != object.name())

@@ -64,7 +64,7 @@ impl Relay {
         let cannot = || format!("cannot use the certificates in {}", pki.display());
         let certificate = |name: &str| CertificateDer::from_pem_file(pki.join(name)).doing(cannot);
         let key = PrivateKeyDer::from_pem_file(pki.join("server.key")).doing(cannot)?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = gc_client::crypto_provider();
         let mut roots = RootCertStore::empty();
         roots.add(certificate("ca.crt")?).doing(cannot)?;
         let client = ClientConfig::builder_with_provider(Arc::clone(&provider))
