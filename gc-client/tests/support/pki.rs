@@ -9,6 +9,7 @@ use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
+use x509_cert::der::{Any, Decode, Encode, Tagged};
 
 pub struct Authority(CertifiedIssuer<'static, KeyPair>);
 
