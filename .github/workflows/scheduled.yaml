@@ -30,7 +30,7 @@ jobs:
           - steps: kind
           - steps: kine
           - steps: kubernetes-1-34
-          - steps: kubernetes-1-38
+          - steps: kubernetes-1-36
           - steps: mutants
           - steps: deny
     uses: ./.github/workflows/steps.yaml

@@ -38,6 +38,11 @@ fn r7_line_break_in_name_is_escaped() {
 const SERVER: &str = "server: https://prod.example:6443\ninsecure-skip-tls-verify: true";
 
 #[test]
+fn r1_boolean_may_have_quotes() {
+    Scratch::new().load(&SERVER.replace("true", "'true'"), "token: t").unwrap();
+}
+
+#[test]
 fn r7_cluster_errors_name_field_and_fix() {
     let authority = Authority::new("a");
     let roots = format!("certificate-authority-data: {}", data(&authority.pem()));
@@ -159,7 +164,7 @@ fn r7_yaml_errors_quote_no_values() {
         config: line 15, column 12 (token): expected string scalar; fix the YAML there
         config: line 15, column 11 (exec): expected a mapping; fix the YAML there
         config: line 15, column 30 (exec): expected a list; fix the YAML there
-        config: line 15, column 19 (exec): missing field name; fix the YAML there
+        config: line 15, column 18 (exec): missing field name; fix the YAML there
         config: line 15, column 12 (token): unclosed quote; fix the YAML there
         config: line 15, column 12 (token): alias references unknown anchor; fix the YAML there
         config: line 15, column 13 (token): mapping values are not allowed in this context; fix the YAML there

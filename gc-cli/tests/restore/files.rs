@@ -133,12 +133,14 @@ fn dump_means_what_it_means_to_kubectl() {
     // kubectl writes these strings without quotes, and indents the text after U+2028.
     let dump = "apiVersion: v1\nitems:\n- apiVersion: example.com/v1\n  kind: Widget\n  metadata:\n    name: a\n  spec:\n    \
                 strings: [tRue, nULL, yEs, .iNf, .Nan, 12e4567]\n    others: [0644, -0644, 0_644, True, NO, Null]\n    \
+                large: [100000000000000000000, -100000000000000000000]\n    \
                 text: |\n      a\u{2028}       b\nkind: List\n";
     let utf16: Vec<u8> =
         format!("\u{feff}{}", dump.replace('\n', "\r\n")).encode_utf16().flat_map(u16::to_le_bytes).collect();
     let expected = json!({
         "strings": ["tRue", "nULL", "yEs", ".iNf", ".Nan", "12e4567"],
         "others": [420, -420, 420, true, false, null],
+        "large": [1e20, -1e20],
         "text": "a\u{2028} b\n",
     });
     for text in [dump.as_bytes(), &utf16] {

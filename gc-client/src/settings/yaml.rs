@@ -27,6 +27,8 @@ pub fn yaml_options() -> Options {
             max_merge_keys: usize::MAX,
             enforce_alias_anchor_ratio: false,
         },
+        // Templates often write `"true"`.
+        coerce_quoted_scalars: true,
     }
 }
 

@@ -94,7 +94,7 @@ fn r7_invalid_ttl_config_error_has_a_fix() {
         gc-daemon: --ttl-config empty: it is empty; add profiles, see docs/ttl.md
         gc-daemon: --ttl-config binary: it is not a text file; write profiles in YAML, see docs/ttl.md
         gc-daemon: --ttl-config documents: it has several YAML documents; write all profiles into one list
-        gc-daemon: --ttl-config kubeconfig: unknown field `apiVersion`, expected one of profiles at line 1, column 1
+        gc-daemon: --ttl-config kubeconfig: unknown field `apiVersion`, expected `profiles` at line 1, column 1
         gc-daemon: --ttl-config list: expected a mapping at line 1, column 1
         gc-daemon: --ttl-config singular: profiles[0].resource: "Job" is not a name such as jobs
         gc-daemon: --ttl-config version: profiles[0].group: "batch/v1" is not a name such as batch.volcano.sh

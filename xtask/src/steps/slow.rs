@@ -91,7 +91,7 @@ pub(super) fn scheduled() -> Vec<Step> {
             .needs(&["tools", "build"]),
         with_servers("kine", "--storage kine"),
         with_servers("kubernetes-1-34", "--kubernetes 1.34"),
-        with_servers("kubernetes-1-38", "--kubernetes 1.38"),
+        with_servers("kubernetes-1-36", "--kubernetes 1.36"),
         Step::new("all-worlds", &[&format!("{SIMULATE} --small-worlds all")])
             .needs(&["optimized"]),
         Step::new("soak", &["cargo xtask soak"]),
@@ -100,7 +100,7 @@ pub(super) fn scheduled() -> Vec<Step> {
         Step::new(
             "kind",
             &[
-                "GOBIN=$PWD/target/tools/bin go install sigs.k8s.io/kind@v0.33.0",
+                "GOBIN=$PWD/target/tools/bin go install sigs.k8s.io/kind@v0.30.0",
                 "cargo xtask e2e --provider kind --image kindest/node:v1.34.3",
             ],
         )

@@ -121,6 +121,15 @@ impl<'de> Visitor<'de> for Part {
         Ok(value.into())
     }
 
+    // kubectl reads an integer of more than 64 bits as a float.
+    fn visit_i128<E>(self, value: i128) -> Result<Value, E> {
+        Ok((value as f64).into())
+    }
+
+    fn visit_u128<E>(self, value: u128) -> Result<Value, E> {
+        Ok((value as f64).into())
+    }
+
     fn visit_f64<E>(self, value: f64) -> Result<Value, E> {
         Ok(value.into())
     }

@@ -211,7 +211,7 @@ mod tests {
             profiles: []
             > profiles: there are 0; write 1 to 100
             profiles: [{JOB, ttls: 5}]
-            > unknown field `ttls`, expected one of group, version, resource, finished, ttl, defaults, min, propagation, protectAnnotation at line 1, column 56
+            > unknown field `ttls`, expected one of `group`, `version`, `resource`, `finished`, `ttl`, `defaults`, `min`, `propagation`, `protectAnnotation` at line 1, column 56
             profiles: [{JOB, ttl: {seconds: soon}}]
             > expected a whole number of seconds, or {success: N, failure: N}, at line 1, column 71
             profiles: [{JOB, min: -1}]

@@ -20,8 +20,7 @@ use crate::support::process::{Process, is_installed, output, tied};
 
 /// The patch release that is built for each minor version. `docs/compatibility.md` has the test results for these
 /// releases.
-const RELEASES: [&str; 7] =
-    ["v1.29.4", "v1.32.13", "v1.34.4", "v1.35.12", "v1.36.8", DEFAULT_RELEASE, "v1.38.0"];
+const RELEASES: [&str; 6] = ["v1.29.4", "v1.32.3", "v1.34.4", "v1.35.4", "v1.36.3", DEFAULT_RELEASE];
 pub const DEFAULT_RELEASE: &str = "v1.37.3";
 const KUBERNETES: &str = "k8s.io/kubernetes";
 const KINE_VERSION: &str = "v0.17.6";
@@ -415,7 +414,7 @@ fn version_stamp(version: &str) -> Result<String> {
 /// The flags that choose the servers of the rig.
 #[derive(clap::Args, Clone, Debug, Default)]
 pub struct Servers {
-    /// The Kubernetes version: 1.29, 1.32, 1.34, 1.35, 1.36, 1.37 (the default), 1.38, or a full version such as 1.36.1
+    /// The Kubernetes version: 1.29, 1.32, 1.34, 1.35, 1.36, 1.37 (the default), or a full version such as 1.36.1
     #[arg(long, value_name = "VERSION")]
     pub kubernetes: Option<Release>,
     /// Where kube-apiserver stores objects; etcd is the default
