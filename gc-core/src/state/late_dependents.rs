@@ -4,6 +4,7 @@
 //! never cause an attempt of their owner. If the owner waits for a search, they are released last.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use gc_graph::{Effect, Node, Observation, Uid};
 use hashbrown::HashSet;
@@ -11,6 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use super::State;
 use super::lookup::is_orphaning_in;
+
+/// Less than a minute, and a prime, so that the retries do not keep step with an outage that comes and goes.
+const UNRECORDED_BACK_OFF_MAX: Duration = Duration::from_secs(53);
 
 /// The late dependents by their owner. The size is bounded by that of the graph.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -37,10 +41,6 @@ impl LateDependents {
 
     pub(crate) fn is_late(&self, owner: &Uid, dependent: Node<'_>) -> bool {
         self.of_orphaning.get(owner).is_some_and(|late| late.contains_key(&dependent.uid()))
-    }
-
-    fn has_any(&self, owner: &Uid) -> bool {
-        self.of_orphaning.get(owner).is_some_and(|late| !late.is_empty())
     }
 
     /// Whether a caught-up watch has shown the creation of this dependent during the owner's releases.
@@ -105,11 +105,17 @@ impl State {
         }
     }
 
-    /// Whether this orphaning owner should be retried rarely. If it has got a dependent since its releases began, an
-    /// operator is likely to replace each one that an attempt releases. But only the orphan record tells the next process
-    /// that such dependents must stay, so without it they must not wait long.
-    pub fn needs_long_back_off(&self, owner: &Uid) -> bool {
-        self.late.has_any(owner) && self.orphan_record.is_stored(owner)
+    /// Whether this orphaning owner has got a dependent since its releases began. If so, an operator is likely to replace
+    /// each one that an attempt releases.
+    pub fn has_late_dependents(&self, owner: &Uid) -> bool {
+        self.late.of_orphaning.get(owner).is_some_and(|late| !late.is_empty())
+    }
+
+    /// The longest back-off of an orphaning owner that is not in the orphan record. Only the record tells the next
+    /// process that late dependents must stay, so without it they must not wait long for their release.
+    pub fn back_off_limit(&self, owner: &Uid) -> Option<Duration> {
+        let is_orphaning = self.graph.get(owner).is_some_and(Node::is_orphaning);
+        (is_orphaning && !self.orphan_record.is_stored(owner)).then_some(UNRECORDED_BACK_OFF_MAX)
     }
 
     /// Whether a late dependent loses its reference while another finalizer keeps the orphaned owner. Otherwise it loses

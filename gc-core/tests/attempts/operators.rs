@@ -155,14 +155,15 @@ fn o2_changes_of_the_owner_keep_its_back_off() {
 }
 
 #[test]
-fn o2_only_late_dependents_need_a_long_back_off() {
+fn o2_late_dependents_show_an_operator() {
     let mut world = recorded(&format!("{ORPHANING}\n#1 403"));
     let owner = Uid::new("o");
     world.orphan("o");
-    assert!(!world.state.needs_long_back_off(&owner));
+    assert!(!world.state.has_late_dependents(&owner));
     world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
     world.line("both cm/late @ns uid=l rv=4");
-    assert!(world.state.needs_long_back_off(&owner), "its replacement can follow at any time");
+    assert!(world.state.has_late_dependents(&owner), "its replacement can follow at any time");
+    assert_eq!(world.state.back_off_limit(&owner), None);
 }
 
 /// After a restart, nothing would keep the late dependent if somebody has removed the owner's finalizer.
@@ -171,7 +172,7 @@ fn o2_unrecorded_owner_keeps_a_short_back_off() {
     let mut world = World::new(&format!("{ORPHANING}\n#1 403"));
     world.orphan("o");
     world.line("both cm/late @ns uid=l rv=3 owners=[cm/o#o]");
-    assert!(!world.state.needs_long_back_off(&Uid::new("o")));
+    assert_eq!(world.state.back_off_limit(&Uid::new("o")), Some(Duration::from_secs(53)));
 }
 
 #[test]
@@ -182,7 +183,7 @@ fn o4_unusable_record_ends_a_long_back_off() {
     let mut effects = Vec::new();
     world.state.apply_record_event(&RecordEvent::Unusable { generation: 1 }, &mut effects);
     assert_eq!(effects, [Effect::AttemptToOrphan(Uid::new("o"))]);
-    assert!(!world.state.needs_long_back_off(&Uid::new("o")));
+    assert_eq!(world.state.back_off_limit(&Uid::new("o")), Some(Duration::from_secs(53)));
 }
 
 fn recorded_owners() -> Owners {

@@ -110,6 +110,13 @@ impl Status {
                 || self.kind.eq_ignore_ascii_case(&resource.kind))
     }
 
+    /// Whether an admission webhook or policy has denied the request. Only the message shows that.
+    pub(crate) fn is_denial(&self) -> bool {
+        let is_of_webhook =
+            self.message.starts_with("admission webhook ") && self.message.contains(" denied the request");
+        is_of_webhook || self.message.contains(" is forbidden: ValidatingAdmissionPolicy '")
+    }
+
     /// Whether a relist is needed: code 410, or the reason `Expired` or `Gone` (kubernetes/kubernetes#83520).
     pub fn is_expired(&self) -> bool {
         self.code == 410 || self.reason == "Expired" || self.reason == "Gone"

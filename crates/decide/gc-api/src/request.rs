@@ -140,7 +140,7 @@ pub enum Reply {
     },
     /// The write was not sent, because this is a dry run.
     DryRun,
-    /// 403, most other 4xx codes, or an undecodable object of a resource that cannot be watched. A quick retry will not
+    /// 403, most other 4xx codes, a denial by admission, or an undecodable object of a resource that cannot be watched. A quick retry will not
     /// help. The reply says nothing about whether the object exists.
     Refused(String),
     /// Any other error, such as a 5xx, a 401, a timeout or a broken connection. The reply says nothing about whether
@@ -168,6 +168,8 @@ impl Reply {
         let message = status.to_string();
         match status.code {
             404 => Reply::NotFound { proof: status.proves_absent(&target.resource, &target.name) },
+            // Admission chooses its own code, and no precondition has failed.
+            409 | 422 if status.is_denial() => Reply::Refused(message),
             409 => Reply::Conflict,
             422 => Reply::Invalid(message),
             415 => Reply::UnsupportedMediaType,

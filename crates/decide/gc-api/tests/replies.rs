@@ -33,6 +33,20 @@ fn d16_only_a_404_that_names_the_object_is_proof() {
     assert!(!Status { name: String::new(), ..not_found() }.proves_absent(&web(true).resource, ""));
 }
 
+/// The messages are those of kube-apiserver 1.37. After `Conflict` or `Invalid`, an attempt would read and write again.
+#[test]
+fn d14_denial_is_no_failed_precondition() {
+    for message in [
+        r#"admission webhook "a.example.com" denied the request: no"#,
+        r#"pods "web" is forbidden: ValidatingAdmissionPolicy 'a' with binding 'b' denied request: no"#,
+    ] {
+        for code in [409, 422] {
+            let status = Status { code, message: message.into(), ..not_found() };
+            std::assert_matches!(Reply::from_error(&web(true), &status.into()), Reply::Refused(_));
+        }
+    }
+}
+
 #[test]
 fn each_status_code_has_its_reply() {
     let message = |code| format!("the server answered {code} NotFound: no");

@@ -1,6 +1,7 @@
-//! Limits the retries of writes that keep failing, and yet finds out soon that they work again (F1).
+//! Limits the retries of writes that keep failing, and yet finds out soon that they work again (D14, F1).
 
 use std::collections::BTreeMap;
+use std::f64::consts::GOLDEN_RATIO;
 use std::hash::Hash;
 use std::time::Duration;
 
@@ -10,18 +11,21 @@ use hashbrown::HashMap;
 pub const BACK_OFF_MIN: Duration = Duration::from_millis(5);
 /// The longest back-off of an object, as in client-go.
 pub const BACK_OFF_MAX: Duration = Duration::from_secs(1_000);
-/// The time between two retries for one resource, as with the token bucket of client-go.
-const RETRY_SPACING: Duration = Duration::from_millis(100);
-/// The longest time between two probes of a resource.
-const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(10);
+/// The time between two retries. client-go has 100 ms; the rest pays for probes and recoveries.
+const RETRY_SPACING: Duration = Duration::from_millis(125);
+/// So many objects need not take turns. The burst of client-go's token bucket lasts for as many.
+const BURST_OBJECTS: f64 = 12.0;
+/// The pause after the first probe.
+const PROBE_PAUSE_MIN: Duration = Duration::from_secs(1);
 /// With two, the retries in flight double until all workers are busy.
 const RETRIES_PER_RECOVERY: usize = 2;
+/// If an object fails right after another has recovered, the outage may come and go. Its back-off returns to this.
+const BACK_OFF_AFTER_RECOVERY: Duration = Duration::from_secs(10);
 
-/// Decides when objects are retried whose writes have failed with a 5xx or a timeout. `T` identifies an object.
+/// Decides when the objects of one queue are retried whose writes have failed. `T` identifies an object.
 ///
-/// Each waits for as long as it has been failing, and for its turn: a resource gets ten retries a second, which its
-/// namespaces share equally. Two things end that wait early. The object that began to fail last is a *probe*, and each
-/// object that recovers brings two more.
+/// Each waits for its exponential back-off, and for its turn. Two things end that wait early: the object of a resource
+/// that began to fail last is a *probe*, and each object that recovers brings two more.
 #[derive(Clone, Debug)]
 pub struct FailedWrites<T> {
     resources: HashMap<u64, Lines<T>>,
@@ -31,7 +35,7 @@ pub struct FailedWrites<T> {
 }
 
 /// The resource and the namespace of an object, as numbers that the caller chooses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WriteGroup {
     /// Identifies the resource.
     pub resource: u64,
@@ -43,7 +47,8 @@ pub struct WriteGroup {
 struct Failure {
     group: WriteGroup,
     rank: i64,
-    began_at: Duration,
+    back_off: Duration,
+    due_at: Duration,
 }
 
 /// The failed objects of one resource.
@@ -51,8 +56,16 @@ struct Failure {
 struct Lines<T> {
     /// The objects of each namespace by their rank, the newest first. No line is empty.
     namespaces: BTreeMap<u64, BTreeMap<i64, T>>,
-    newest: Failure,
-    probe_at: Duration,
+    /// The number of objects that have begun to fail.
+    arrivals: f64,
+    probe: Option<Probe<T>>,
+}
+
+#[derive(Clone, Debug)]
+struct Probe<T> {
+    object: T,
+    pause: Duration,
+    due_at: Duration,
 }
 
 impl<T> Default for FailedWrites<T> {
@@ -62,87 +75,101 @@ impl<T> Default for FailedWrites<T> {
 }
 
 impl<T: Clone + Eq + Hash> FailedWrites<T> {
-    /// Notes a failed write, and returns the delay of the object's next attempt.
-    pub fn add(&mut self, object: &T, group: WriteGroup, now: Duration) -> Duration {
-        self.rank += 1;
-        let newest = Failure { group, rank: -self.rank, began_at: now };
-        let failure = *self.objects.entry(object.clone()).or_insert(newest);
-        let no_lines = || Lines { namespaces: BTreeMap::new(), newest, probe_at: now };
-        let lines = self.resources.entry(failure.group.resource).or_insert_with(no_lines);
-        if failure.rank == newest.rank {
-            lines.newest = newest;
-            lines.probe_at = now;
+    /// Notes a failed write, and returns the delay of the object's next attempt. An attempt before its time, such as a
+    /// probe, neither postpones the next one nor lengthens the back-off.
+    pub fn add(&mut self, object: &T, group: WriteGroup, back_off_max: Duration, now: Duration) -> Duration {
+        let known = self.objects.get(object).copied();
+        let group = known.map_or(group, |failure| failure.group);
+        let no_lines = || Lines { namespaces: BTreeMap::new(), arrivals: 0.0, probe: None };
+        let lines = self.resources.entry(group.resource).or_insert_with(no_lines);
+        let mut failure = known.unwrap_or_else(|| {
+            // The first object keeps the times of client-go. The others fill the gaps between those times evenly.
+            let jitter = (lines.arrivals * GOLDEN_RATIO).fract().exp2();
+            lines.arrivals += 1.0;
+            lines.probe = Some(Probe { object: object.clone(), pause: PROBE_PAUSE_MIN / 2, due_at: now });
+            self.rank += 1;
+            Failure { group, rank: -self.rank, back_off: BACK_OFF_MIN.mul_f64(jitter), due_at: now }
+        });
+        lines.namespaces.entry(group.namespace).or_default().insert(failure.rank, object.clone());
+        // The object counts for its own turn.
+        self.objects.insert(object.clone(), failure);
+        if failure.due_at <= now {
+            failure.due_at = now + failure.back_off.min(back_off_max).max(self.turn(group));
+            failure.back_off = (2 * failure.back_off).min(BACK_OFF_MAX);
         }
-        let line = lines.namespaces.entry(failure.group.namespace).or_default();
-        line.insert(failure.rank, object.clone());
-
-        let retries_between = line.len().saturating_mul(lines.namespaces.len()) - 1;
-        let turn = RETRY_SPACING.saturating_mul(u32::try_from(retries_between).unwrap_or(u32::MAX));
-        let back_off = now.saturating_sub(failure.began_at).clamp(BACK_OFF_MIN, BACK_OFF_MAX);
-        back_off.max(turn)
+        self.objects.insert(object.clone(), failure);
+        failure.due_at - now
     }
 
-    /// The probes to try now. An object that fails alone has its back-off instead. Call this once a second.
+    /// How long the retries of others take between two of an object. All objects share half of the retries equally. The
+    /// resources share the other half, and then their namespaces, so that many failures hardly delay a few.
+    fn turn(&self, group: WriteGroup) -> Duration {
+        let Some(lines) = self.resources.get(&group.resource) else { return Duration::ZERO };
+        let in_line = lines.namespaces.get(&group.namespace).map_or(1, BTreeMap::len);
+        let sharers = self.resources.len() as f64 * lines.namespaces.len() as f64 * in_line as f64;
+        let share = (1.0 / self.objects.len() as f64).midpoint(1.0 / sharers);
+        let retries_between = (1.0 / share - BURST_OBJECTS).max(0.0);
+        RETRY_SPACING.mul_f64(retries_between)
+    }
+
+    /// The probes to try now. Their pauses double until they are as long as a turn. Call this once a second.
     pub fn due_probes(&mut self, now: Duration) -> Vec<T> {
         let mut probes = Vec::new();
-        for lines in self.resources.values_mut().filter(|lines| lines.probe_at <= now) {
-            lines.probe_at = now + now.saturating_sub(lines.newest.began_at).min(PROBE_INTERVAL_MAX);
-            let mut objects = lines.beginning_with(lines.newest.group.namespace);
-            if let Some(first) = objects.next()
-                && objects.next().is_some()
-            {
-                probes.push(first.clone());
+        for probe in self.resources.values_mut().filter_map(|lines| lines.probe.as_mut()) {
+            if probe.due_at <= now {
+                probe.pause *= 2;
+                probe.due_at = now + probe.pause;
+                probes.push(probe.clone());
             }
         }
-        probes
+        probes.retain(|probe| {
+            self.objects.get(&probe.object).is_some_and(|it| probe.pause < self.turn(it.group))
+        });
+        probes.into_iter().map(|probe| probe.object).collect()
     }
 
-    /// Notes that an object needs no retry. If its write had failed, returns the objects to try at once. They move to
-    /// the end of their line, so that those that keep failing do not take each turn.
-    pub fn recover(&mut self, object: &T) -> Vec<T> {
-        let Some(failure) = self.remove(object) else { return Vec::new() };
-        let Some(lines) = self.resources.get_mut(&failure.group.resource) else { return Vec::new() };
-        let next = lines.beginning_with(failure.group.namespace).take(RETRIES_PER_RECOVERY);
-        let next: Vec<T> = next.cloned().collect();
+    /// Notes that an object needs no retry. If its write had failed, returns the objects to try at once. They leave
+    /// their line, and return to its end if they fail again, so that they do not take each turn. Objects for which
+    /// `may_wake` returns false keep their times.
+    pub fn recover(&mut self, object: &T, may_wake: impl Fn(&T) -> bool) -> Vec<T> {
+        let Some(recovered) = self.objects.remove(object) else { return Vec::new() };
+        self.leave_line(&recovered);
+        let group = recovered.group;
+        let Some(lines) = self.resources.get(&group.resource) else { return Vec::new() };
+        let lines =
+            lines.namespaces.range(group.namespace..).chain(lines.namespaces.range(..group.namespace));
+        let waiting = lines.flat_map(|(_, line)| line.values()).filter(|object| may_wake(object));
+        let next: Vec<T> = waiting.take(RETRIES_PER_RECOVERY).cloned().collect();
         for object in &next {
-            let Some(moved) = self.objects.get_mut(object) else { continue };
-            let line = lines.namespaces.entry(moved.group.namespace).or_default();
-            line.remove(&moved.rank);
+            let Some(failure) = self.objects.get(object).copied() else { continue };
+            self.leave_line(&failure);
             self.rank += 1;
-            moved.rank = self.rank;
-            line.insert(moved.rank, object.clone());
+            let back_off = failure.back_off.min(BACK_OFF_AFTER_RECOVERY);
+            let woken = Failure { rank: self.rank, back_off, due_at: Duration::ZERO, ..failure };
+            self.objects.insert(object.clone(), woken);
         }
         next
     }
 
     /// Drops the objects for which `is_kept` returns false, and frees their memory.
     pub fn retain(&mut self, is_kept: impl Fn(&T) -> bool) {
-        let dropped: Vec<T> = self.objects.keys().filter(|object| !is_kept(object)).cloned().collect();
-        for object in &dropped {
-            self.remove(object);
+        let dropped: Vec<_> = self.objects.extract_if(|object, _| !is_kept(object)).collect();
+        for (_, failure) in &dropped {
+            self.leave_line(failure);
         }
         self.objects.shrink_to_fit();
     }
 
-    fn remove(&mut self, object: &T) -> Option<Failure> {
-        let failure = self.objects.remove(object)?;
-        let lines = self.resources.get_mut(&failure.group.resource)?;
-        let line = lines.namespaces.get_mut(&failure.group.namespace)?;
+    fn leave_line(&mut self, failure: &Failure) {
+        let WriteGroup { resource, namespace } = failure.group;
+        let Some(lines) = self.resources.get_mut(&resource) else { return };
+        let line = lines.namespaces.entry(namespace).or_default();
         line.remove(&failure.rank);
         if line.is_empty() {
-            lines.namespaces.remove(&failure.group.namespace);
+            lines.namespaces.remove(&namespace);
         }
         if lines.namespaces.is_empty() {
-            self.resources.remove(&failure.group.resource);
+            self.resources.remove(&resource);
         }
-        Some(failure)
-    }
-}
-
-impl<T> Lines<T> {
-    /// All objects, those of this namespace first.
-    fn beginning_with(&self, namespace: u64) -> impl Iterator<Item = &T> {
-        let lines = self.namespaces.range(namespace..).chain(self.namespaces.range(..namespace));
-        lines.flat_map(|(_, line)| line.values())
     }
 }

@@ -104,8 +104,9 @@ fn run_delete(
                     Ok(answer) => answer,
                     Err(not_sent) => return Some(not_sent.outcome(&request)),
                 };
-                if place.is_some() && matches!(answer, Reply::Failed(_)) {
-                    notes.failed_write_group = Some(shared.write_group(request.target()));
+                if place.is_some() {
+                    let target = request.target();
+                    notes.write_group = Some(shared.write_group(&target.resource, &target.namespace));
                 }
                 drop(place);
                 report_refusal(shared, &request, &answer);

@@ -22,16 +22,6 @@ use crate::searches::Owner;
 const SEARCH_DELAY: Duration = Duration::from_secs(1);
 /// An orphaning owner is requeued when the search for its dependents ends, or after this timeout.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
-/// The usual limit for the back-off of an owner (O2). It is short, because no watch event requeues the owner
-/// when an outage ends, or when admission allows a release again.
-const BACK_OFF_MAX: Duration = Duration::from_secs(60);
-
-/// The longest back-off of this owner after an attempt. An operator replaces the late dependents that an attempt has
-/// released, so only after such an attempt does the back-off grow like that of kube-controller-manager.
-pub(super) fn back_off_max(shared: &Shared, owner: &Uid, notes: &Notes) -> Duration {
-    let is_long = notes.has_tried_late_dependents && shared.state().needs_long_back_off(owner);
-    if is_long { Duration::MAX } else { BACK_OFF_MAX }
-}
 
 /// Runs or resumes one attempt. Returns `None` if the program stops first.
 pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> {
@@ -40,10 +30,13 @@ pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -
         // The owner may wait until it is in the orphan record.
         shared.record_signals.wake();
     }
+    let Outcome::Retry(reason) = &outcome else { return Some(outcome) };
+    // The dependents that a sweep has found are released when their owner has left the graph.
+    let owner = shared.state().graph().get(uid).map(Node::coordinate);
+    notes.write_group = Some(owner.as_ref().map_or_default(|it| shared.write_group(&it.kind, &it.namespace)));
     // Retries are rate-limited, and so are these events.
-    if let Outcome::Retry(reason) = &outcome
-        && FAILURES_MIN <= shared.to_orphan.num_requeues(uid) + 1
-        && let Some(owner) = shared.state().graph().get(uid).map(Node::coordinate)
+    if FAILURES_MIN <= shared.to_orphan.num_requeues(uid) + 1
+        && let Some(owner) = owner
     {
         shared.context.recorder.orphaning_fails(owner, &with_account_advice(reason));
     }
@@ -76,7 +69,6 @@ fn run_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> 
         let step = |state: &mut State, now, reply| attempt.step(state, now, reply);
         let step = shared.step_and_record_if(is_recorded, recorded, reply.take(), step);
         recorded = AttemptStep::next(id());
-        notes.has_tried_late_dependents = attempt.has_tried_late_dependents();
         match step {
             OrphanStep::Done(outcome) => return Some(with_back_off(&attempt, outcome)),
             _ if shared.context.is_stopping() => return None,

@@ -14,8 +14,9 @@ use log::{debug, trace, warn};
 use super::advice::with_account_advice;
 use super::delete::attempt_to_delete;
 use super::notes::Notes;
-use super::orphan::{self, attempt_to_orphan};
-use super::queues::{queue_after_recovery, queue_deletes, queue_waiting_write};
+use super::orphan::attempt_to_orphan;
+use super::queues::{queue_deletes, queue_waiting_write};
+use super::retries;
 use super::shared::Shared;
 
 /// The minimum number of additional workers for each queue. The reads of one resource can occupy
@@ -24,7 +25,7 @@ const SPARE_WORKERS: usize = 2;
 
 /// What a worker does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Job {
+pub(super) enum Job {
     Delete,
     Orphan,
 }
@@ -142,22 +143,16 @@ fn work(shared: &Shared, job: Job) {
         match outcome {
             Outcome::Retry(reason) => {
                 shared.failures.record(&item, attempts, Some(&reason));
-                if let Some(group) = notes.failed_write_group {
-                    let delay = lock(&shared.failed_writes).add(&item, group, shared.now());
-                    return item.retry_without_limit(delay);
-                }
-                let back_off_max = match job {
-                    Job::Delete => Duration::MAX,
-                    Job::Orphan => orphan::back_off_max(shared, &item, &notes),
-                };
-                item.retry_capped(back_off_max);
+                let Some(group) = notes.write_group else { return item.retry() };
+                let delay = retries::after_failure(shared, job, &item, group);
+                item.retry_without_limit(delay);
             }
             // Do not clear the last error from the status page: the object is only postponed, and may fail again.
             Outcome::RetryAfter(delay, _) => item.requeue_after(delay),
             outcome => {
                 shared.failures.record(&item, attempts, None);
                 lock(&shared.polls).remove(&*item);
-                queue_after_recovery(shared, &item);
+                retries::after_success(shared, job, &item);
                 item.finish_ok();
                 match outcome {
                     // Sending fails only when the program is stopping, so ignore the error.

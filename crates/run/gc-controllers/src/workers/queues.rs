@@ -57,6 +57,10 @@ pub(crate) fn apply_effects(shared: &Shared, effects: &mut Vec<Effect>) {
 }
 
 pub(super) fn queue_deletes(shared: &Shared, uids: &[Uid]) {
+    // Most calls have no UID, and should not wait for the state's lock.
+    if uids.is_empty() {
+        return;
+    }
     for (uid, flow) in uids.iter().zip(shared.flows(uids.iter().map(Some))) {
         shared.to_delete.add_to_flow(uid.clone(), flow);
     }
@@ -67,20 +71,6 @@ pub(super) fn queue_waiting_write(shared: &Shared) {
     if let Some(uid) = shared.write_places.next_waiting() {
         queue_deletes(shared, &[uid]);
     }
-}
-
-/// If a write of `object` had failed, queues others whose writes may work again too.
-pub(super) fn queue_after_recovery(shared: &Shared, object: &Uid) {
-    let others = lock(&shared.failed_writes).recover(object);
-    if !others.is_empty() {
-        queue_deletes(shared, &others);
-    }
-}
-
-/// Queues the objects that test whether failed writes work again.
-pub(crate) fn queue_probes(shared: &Shared) {
-    let probes = lock(&shared.failed_writes).due_probes(shared.now());
-    queue_deletes(shared, &probes);
 }
 
 /// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so
@@ -128,7 +118,8 @@ pub(crate) fn drop_stale_items(shared: &Shared) {
 /// Drops the objects that wait for a place or for a recovery, unless `is_kept` returns true.
 fn retain_waiting(shared: &Shared, is_kept: impl Fn(&Uid) -> bool) {
     shared.write_places.retain_waiting(&is_kept);
-    lock(&shared.failed_writes).retain(&is_kept);
+    lock(&shared.failed_deletes).retain(&is_kept);
+    lock(&shared.failed_orphans).retain(&is_kept);
     shared.scheduling.delete_backlog.retain(&is_kept);
     shared.scheduling.orphan_backlog.retain(&is_kept);
 }

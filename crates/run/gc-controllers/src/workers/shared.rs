@@ -1,7 +1,7 @@
 //! What the event loop and the workers share.
 
 use std::fmt::Display;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::{BuildHasher, Hash, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
@@ -68,7 +68,8 @@ pub(crate) struct Shared {
     pub(super) polls: Mutex<HashMap<Uid, u32>>,
     pub(super) slots: SharedSlots,
     pub(super) write_places: SharedPlaces,
-    pub(super) failed_writes: Mutex<FailedWrites<Uid>>,
+    pub(super) failed_deletes: Mutex<FailedWrites<Uid>>,
+    pub(super) failed_orphans: Mutex<FailedWrites<Uid>>,
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
 }
@@ -87,7 +88,8 @@ impl Shared {
             ),
             slots: SharedSlots::new(context.settings.concurrent_gc_syncs),
             write_places: SharedPlaces::new(context.settings.concurrent_gc_syncs),
-            failed_writes: Mutex::default(),
+            failed_deletes: Mutex::default(),
+            failed_orphans: Mutex::default(),
             state,
             to_delete,
             to_orphan,
@@ -196,11 +198,8 @@ impl Shared {
         self.flows([Some(object)].into_iter()).first().copied().unwrap_or_default()
     }
 
-    pub(super) fn write_group(&self, target: &Target) -> WriteGroup {
-        WriteGroup {
-            resource: self.hasher.hash_one(&target.resource),
-            namespace: self.hasher.hash_one(&target.namespace),
-        }
+    pub(super) fn write_group(&self, resource: impl Hash, namespace: &str) -> WriteGroup {
+        WriteGroup { resource: self.hasher.hash_one(resource), namespace: self.hasher.hash_one(namespace) }
     }
 
     /// Whether this object has more than [`HUGE_OBJECT_THRESHOLD`] owner references, according to the graph.

@@ -18,9 +18,9 @@ const OUTAGE: Duration = Duration::from_secs(215);
 /// When, during the outage, the owner gets one more dependent.
 const LATE_DEPENDENT_AT: Duration = Duration::from_secs(150);
 /// A deletion that has not ended by then counts with this time.
-const RECOVERY_DEADLINE: Duration = Duration::from_secs(400);
+pub const RECOVERY_DEADLINE: Duration = Duration::from_secs(400);
 /// The time in which the deletion of each failing pod is tried several times.
-const FAILING_FOR: Duration = Duration::from_secs(5);
+pub const FAILING_FOR: Duration = Duration::from_secs(5);
 const SHORT_OUTAGE: Duration = Duration::from_secs(2);
 /// The time in which the requests during an outage are counted.
 const COUNTED_FOR: Duration = Duration::from_secs(30);
@@ -135,7 +135,7 @@ fn time_after_short_outage(api: &Api, name: &str) -> Result<f64> {
     Ok(time.as_secs_f64())
 }
 
-fn requests_for_owners_and_pods(api: &Api) -> Result<f64> {
+pub fn requests_for_owners_and_pods(api: &Api) -> Result<f64> {
     let metrics = api.metrics()?;
     let requests = |label| sum_of_samples(&metrics, "apiserver_request_total", label);
     Ok(requests(r#",resource="configmaps""#) + requests(r#",resource="pods""#))

@@ -3,6 +3,7 @@
 
 mod cases;
 mod failures;
+mod outages;
 mod play;
 mod tenant;
 
@@ -53,7 +54,7 @@ pub fn run(pair: &mut Pair, filter: &str, tally: &mut Tally) -> Result<()> {
             Some(problem) => println!("FAILED {case}: {ours}, with the reference {reference}: {problem}"),
         }
     }
-    for (number, failure) in failures::ALL.iter().enumerate() {
+    for (number, failure) in failures::ALL.iter().chain(&outages::ALL).enumerate() {
         if !failure.description.contains(filter) {
             continue;
         }
