@@ -17,18 +17,11 @@ use super::notes::Notes;
 use super::orphan::attempt_to_orphan;
 use super::queues::{queue_deletes, queue_waiting_write};
 use super::retries;
-use super::shared::Shared;
+use super::shared::{Job, Shared};
 
 /// The minimum number of additional workers for each queue. The reads of one resource can occupy
 /// `--concurrent-gc-syncs` workers. If that resource stops responding, the spare workers still serve the others (F1).
 const SPARE_WORKERS: usize = 2;
-
-/// What a worker does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Job {
-    Delete,
-    Orphan,
-}
 
 /// The workers of both queues.
 #[derive(Debug)]

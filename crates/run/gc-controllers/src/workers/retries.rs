@@ -8,9 +8,8 @@ use gc_fair::{BACK_OFF_MAX, WriteGroup};
 use gc_graph::Uid;
 use gc_threads::lock;
 
-use super::pool::Job;
 use super::queues::queue_deletes;
-use super::shared::Shared;
+use super::shared::{Job, Shared};
 
 /// Returns the delay of the next attempt.
 pub(super) fn after_failure(shared: &Shared, job: Job, object: &Uid, group: WriteGroup) -> Duration {

@@ -39,6 +39,13 @@ const RECORDED_OWNERS_MAX: usize = 1_000;
 /// How long a worker waits for the orphan record before it begins an attempt that may have to be repeated.
 const RECORD_WAIT_MAX: Duration = Duration::from_secs(1);
 
+/// What a worker does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Job {
+    Delete,
+    Orphan,
+}
+
 /// What the event loop and the workers share.
 #[derive(Debug)]
 pub(crate) struct Shared {
