@@ -1,25 +1,29 @@
 # docs/guide.md describes how to install and remove this chart.
+#
+# The values in comments decide what is deleted, held or kept. `helm upgrade` fails if it would drop one that the release
+# has: add --reuse-values, or set it. See docs/guide.md#change-a-flag.
 
 image:
   # Required. The chart of a release names the image of that release; docs/install.md#the-image builds your own.
   repository: ""
   # By default the appVersion of the chart. Quote a tag such as "1.0", which YAML would read as the number 1.
   tag: ""
+  # Such as sha256:0123…. It selects the image, whatever the tag says.
+  digest: ""
 imagePullSecrets: []
 
 # Log what would be deleted, but change nothing. gc-daemon then gets no permission to change objects. A new release
-# is no dry run. `helm upgrade` ends a dry run only if you set this to false.
+# is no dry run.
 # dryRun: true
 
 # Flags of gc-daemon, as in its --config file. gc-daemon reloads v, cascade-limit, scratch-* and orphan-wait-limit while
 # it runs. If another key changes, `helm upgrade` replaces the pods.
 config:
   v: 0
-  # Hold deletions until you decide, also intended ones: see docs/holds.md. A new release has no limit. Without this
-  # key, `helm upgrade` keeps the limit that the release has; [] removes it.
+  # Hold deletions until you decide, also intended ones: see docs/holds.md. A new release has no limit; [] removes one.
   # cascade-limit: [data, 1000]
   # How long a deletion with the policy Orphan waits for an API that is down, if the owner cannot be recorded; 0 means
-  # no limit. Without this key, `helm upgrade` keeps the setting that the release has.
+  # no limit.
   # orphan-wait-limit: 30s
   # Data that is neither held nor reported. There are also scratch-labels and scratch-owners.
   # scratch-namespaces: [ci, preview-*]
@@ -34,6 +38,8 @@ replicas: 2
 controlPlaneOnly: true
 priorityClassName: system-cluster-critical
 nodeSelector: {}
+# controlPlaneOnly applies too. The pods of the trash get only the nodeAffinity.
+affinity: {}
 tolerations:
 - key: node-role.kubernetes.io/control-plane
   operator: Exists
@@ -53,10 +59,16 @@ resources:
 # Added to the pods' security context. Without runAsUser, the user is that of the image, or the one that OpenShift assigns.
 podSecurityContext: {}
 
+# For all pods, also those of the trash. extraEnv is a list like the env of a container.
+podAnnotations: {}
+podLabels: {}
+extraEnv: []
+
 # Keep the journal of deletions when a pod is replaced. The instances then run as a StatefulSet, each with its own
 # PersistentVolumeClaim. `helm uninstall` keeps the claims. Size and class cannot be changed while the journal is enabled.
 journal:
-  enabled: false
+  # A new release keeps its journal only in memory.
+  # enabled: true
   # The journal needs up to 200 MiB.
   size: 1Gi
   # By default the cluster's default class.
@@ -66,9 +78,9 @@ journal:
 # service account. It labels and reserves volumes, also if dryRun is true. Enable it in only one release.
 # Argo CD and a Kustomization of Flux do not remove it, even if you turn it off here: see docs/trash.md#uninstall.
 trash:
-  # A new release has no trash. `helm upgrade` removes a trash only if you set this to false.
+  # A new release has no trash.
   # enabled: true
-  # The settings in comments show their defaults. An upgrade changes them only if you set them.
+  # The settings in comments show their defaults.
   # How long a volume outlives its claim: see docs/volumes.md. This needs Kubernetes 1.30.
   # keepVolumesFor: 24h
   # By default, volumes are kept only where gc-daemon has evidence that no later volume can get their storage.
@@ -97,6 +109,8 @@ podMonitor:
 prometheusRule:
   enabled: false
   labels: {}
+  # Where a browser finds your copy of docs/alerts.md. The chart of a release links to its own by default.
+  runbookUrl: ""
 
 # For flags that name files, such as ttl-config and tls-cert-file.
 extraVolumes: []

@@ -12,7 +12,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- /* `--set image.tag=20270102` is a number, which `--reuse-values` would print as 2.0270102e+07. */ -}}
 {{- $tag := .Values.image.tag -}}
 {{- if has (kindOf $tag) (list "int64" "float64") }}{{ $tag = int64 $tag | toString }}{{ end -}}
-{{ required $help .Values.image.repository }}:{{ $tag | default .Chart.AppVersion }}
+{{ required $help .Values.image.repository }}:{{ $tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}
 {{- end }}
 
 {{- /*
@@ -23,24 +23,36 @@ After `helm upgrade --reuse-values` from an older chart, optional values such as
 {{ if (.Values.journal).enabled }}StatefulSet{{ else }}Deployment{{ end }}
 {{- end }}
 
-{{- /*
-An upgrade keeps the limits of the installed release unless the values set them. Only the ConfigMap shows these limits,
-because they can be the defaults of an older chart.
-*/}}
-{{- define "gc-daemon.config" -}}
-{{- $config := merge (dict "apiVersion" "gc-daemon/v1") .Values.config }}
-{{- $defaults := dict }}
-{{- if .Release.IsUpgrade }}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "gc-daemon.name" .) }}
-{{- $defaults = pick (dig "data" "config.yaml" "" $installed | fromYaml) "cascade-limit" "orphan-wait-limit" }}
+{{- /* The user's labels cannot replace those of the selector. */}}
+{{- define "gc-daemon.podLabels" -}}
+{{ merge (fromYaml .own) (.Values.podLabels | default dict) | toYaml }}
 {{- end }}
-{{- range $key, $value := $defaults }}
-{{- /* A wait limit of 0 differs from the default, so it is kept too. */}}
-{{- if and (or $value (eq $key "orphan-wait-limit")) (not (hasKey $config $key)) }}
-{{- $_ := set $config $key $value }}
+
+{{- /* Prefers another node than that of the pods with these labels, which are YAML. */}}
+{{- define "gc-daemon.antiAffinity" -}}
+podAntiAffinity:
+  preferredDuringSchedulingIgnoredDuringExecution:
+  - weight: 100
+    podAffinityTerm:
+      topologyKey: kubernetes.io/hostname
+      labelSelector:
+        matchLabels: {{- . | nindent 10 }}
 {{- end }}
+
+{{- define "gc-daemon.affinity" -}}
+{{- $affinity := include "gc-daemon.antiAffinity" (include "gc-daemon.labels" .) | fromYaml }}
+{{- $affinity = mergeOverwrite $affinity (.Values.affinity | default dict | deepCopy) }}
+{{- if .Values.controlPlaneOnly }}
+{{- /* A node needs to match only one term, so each of them gets the requirement. */}}
+{{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $terms := dig "nodeAffinity" $required "nodeSelectorTerms" list $affinity | default (list dict) }}
+{{- $controlPlane := dict "key" "node-role.kubernetes.io/control-plane" "operator" "Exists" }}
+{{- range $terms }}
+{{- $_ := set . "matchExpressions" (append (.matchExpressions | default list) $controlPlane) }}
 {{- end }}
-{{- toYaml $config }}
+{{- $affinity = mergeOverwrite $affinity (dict "nodeAffinity" (dict $required (dict "nodeSelectorTerms" $terms))) }}
+{{- end }}
+{{- toYaml $affinity }}
 {{- end }}
 
 {{- /*

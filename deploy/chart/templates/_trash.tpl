@@ -20,6 +20,13 @@ labels: {{- include "gc-daemon.trashLabels" . | nindent 2 }}
 annotations: {{- include "gc-daemon.trashAnnotations" . | nindent 2 }}
 {{- end }}
 
+{{- define "gc-daemon.trashPodMetadata" -}}
+labels: {{- include "gc-daemon.podLabels" . | nindent 2 }}
+{{- with .Values.podAnnotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
 {{- /* The spec of both pods. Either can be the leader, so they need the same flags for volumes. */}}
 {{- define "gc-daemon.trashPod" -}}
 {{- $name := print (include "gc-daemon.name" .) "-trash" }}
@@ -59,6 +66,9 @@ containers:
   {{- if and $value (or $.hasVolume (hasPrefix "scratch-" $flag)) }}
   - {{ printf "--%s=%s" $flag (join "," $value) | quote }}
   {{- end }}
+  {{- end }}
+  {{- with .Values.extraEnv }}
+  env: {{- toYaml . | nindent 2 }}
   {{- end }}
   {{- if .hasVolume }}
   volumeMounts:

@@ -14,4 +14,4 @@ metadata:
   namespace: {{ .Release.Namespace }}
 data:
   config.yaml: |
-    {{- include "gc-daemon.config" . | nindent 4 }}
+    {{- merge (dict "apiVersion" "gc-daemon/v1") .Values.config | toYaml | nindent 4 }}

@@ -39,8 +39,11 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "gc-daemon.labels" . | nindent 8 }}
+        {{- include "gc-daemon.podLabels" (dict "own" (include "gc-daemon.labels" .) "Values" .Values) | nindent 8 }}
       annotations:
+        {{- with omit (.Values.podAnnotations | default dict) "checksum/config" }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         # Replaces the pods when a setting changes that gc-daemon cannot reload.
         checksum/config: {{ omit .Values.config "v" "cascade-limit" "orphan-wait-limit" "scratch-labels" "scratch-namespaces" "scratch-owners" | toJson | sha256sum | quote }}
     spec:
@@ -55,23 +58,7 @@ spec:
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
-      affinity:
-        {{- if .Values.controlPlaneOnly }}
-        nodeAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            nodeSelectorTerms:
-            - matchExpressions:
-              - key: node-role.kubernetes.io/control-plane
-                operator: Exists
-        {{- end }}
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-          - weight: 100
-            podAffinityTerm:
-              topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  {{- include "gc-daemon.labels" . | nindent 18 }}
+      affinity: {{- include "gc-daemon.affinity" . | nindent 8 }}
       securityContext: {{- include "gc-daemon.podSecurityContext" (dict "hasVolume" $journal.enabled "Values" .Values "Release" .Release "Capabilities" .Capabilities) | nindent 8 }}
       volumes:
       - name: config
@@ -93,6 +80,9 @@ spec:
         {{- end }}
         {{- if $journal.enabled }}
         - --journal-file=/var/lib/gc-daemon/journal.jsonl
+        {{- end }}
+        {{- with .Values.extraEnv }}
+        env: {{- toYaml . | nindent 8 }}
         {{- end }}
         volumeMounts:
         # The whole directory, because the kubelet does not update a file that is mounted with subPath.

@@ -20,7 +20,8 @@ type: kubernetes.io/service-account-token
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: {{ $name }}-scraper
+  {{- /* docs/operating.md creates a binding with the name gc-daemon-scraper. */}}
+  name: {{ $name }}-pod-monitor
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -70,5 +71,9 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
   labels: {{- merge (dict) (.Values.prometheusRule.labels | default dict) (include "gc-daemon.labels" . | fromYaml) | toYaml | nindent 4 }}
-spec: {{- .Files.Get "alerts.yaml" | fromYaml | toYaml | nindent 2 }}
+{{- /* Only the chart of a release knows where its manual is. */}}
+{{- $manual := "docs/alerts.md" }}
+{{- with .Chart.Home }}{{ $manual = printf "%s/blob/v%s/%s" . $.Chart.Version $manual }}{{ end }}
+{{- $runbookUrl := printf "runbook_url: %s#" (.Values.prometheusRule.runbookUrl | default $manual) }}
+spec: {{- .Files.Get "alerts.yaml" | replace "runbook_url: docs/alerts.md#" $runbookUrl | fromYaml | toYaml | nindent 2 }}
 {{- end }}

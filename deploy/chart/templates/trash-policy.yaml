@@ -1,7 +1,7 @@
 {{- /* deploy/trash.yaml explains these objects. `cargo xtask deploy` compares both files. */}}
 {{- /* Helm removes them with the release, so that no release of a volume is stopped afterwards. */}}
 {{- /* Without trash.enabled, the collector serves the policy, so Argo CD and Flux must delete both. */}}
-{{- $keepsVolumes := or (.Values.trash).enabled (hasKey .Values.config "keep-volumes-for") }}
+{{- $keepsVolumes := or (.Values.trash).enabled (ne (dig "keep-volumes-for" list .Values.config | toJson) "[]") }}
 {{- if and $keepsVolumes (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

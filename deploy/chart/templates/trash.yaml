@@ -2,6 +2,8 @@
 {{- $name := print (include "gc-daemon.name" .) "-trash" }}
 {{- $keyNamespace := .Values.trash.keyNamespace | default "kube-system" }}
 {{- $trash := .Values.trash }}
+{{- /* A rule that spreads the collector's pods could leave no node for these. */}}
+{{- $affinity := pick (.Values.affinity | default dict) "nodeAffinity" }}
 # gc-daemon creates the key. A key from this template would change whenever Argo CD renders it.
 apiVersion: v1
 kind: Secret
@@ -47,9 +49,11 @@ spec:
       {{- include "gc-daemon.trashLabels" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "gc-daemon.trashLabels" . | nindent 8 }}
+      {{- include "gc-daemon.trashPodMetadata" (dict "own" (include "gc-daemon.trashLabels" .) "Values" .Values) | nindent 6 }}
     spec:
+      {{- with $affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
       {{- include "gc-daemon.trashPod" (dict "hasVolume" true "Values" .Values "Release" .Release "Chart" .Chart "Capabilities" .Capabilities) | nindent 6 }}
 {{- /* This also runs with keepVolumesFor=0. Argo CD and Flux would not prune it, so it would go on with its old period. */}}
 {{- if semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version }}
@@ -73,19 +77,14 @@ spec:
       {{- include "gc-daemon.trashVolumesLabels" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "gc-daemon.trashVolumesLabels" . | nindent 8 }}
+      {{- include "gc-daemon.trashPodMetadata" (dict "own" (include "gc-daemon.trashVolumesLabels" .) "Values" .Values) | nindent 6 }}
     spec:
       # The scheduler also counts this preference when it places the other pod.
       affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-          - weight: 100
-            podAffinityTerm:
-              topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  {{- include "gc-daemon.trashLabels" . | nindent 18 }}
+        {{- include "gc-daemon.antiAffinity" (include "gc-daemon.trashLabels" .) | nindent 8 }}
+        {{- with $affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- include "gc-daemon.trashPod" (dict "hasVolume" false "Values" .Values "Release" .Release "Chart" .Chart "Capabilities" .Capabilities) | nindent 6 }}
 {{- end }}
 {{- end }}

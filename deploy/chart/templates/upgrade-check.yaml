@@ -1,61 +1,63 @@
 {{- /*
-`helm upgrade` with new values and without --reuse-values drops the earlier ones. That must not end a dry run or the
-trash. dryRun and trash.enabled have no default in values.yaml, so a missing key shows that the user has not chosen.
+`helm upgrade` with new values and without --reuse-values drops the earlier ones. It fails here if that would drop a
+value that decides what is deleted, held or kept. These values have no default in values.yaml, so a missing key shows
+that the user has not chosen.
 
-Keeping only these two would lose the values that go with them, such as the trash's periods and its key's namespace.
-Each state is read from two objects, because an upgrade is also the way to bring back one that was deleted.
+The chart does not keep such a value by itself, because it would lose those that go with it, such as extraVolumes.
 */}}
 {{- if .Release.IsUpgrade }}
 {{- $name := include "gc-daemon.name" . }}
+{{- $trash := print $name "-trash" }}
 {{- $namespace := .Release.Namespace }}
+{{- /* Those of the values that the release has, by their path, unless they equal the default. */}}
+{{- $installed := dict }}
 
-{{- if not (hasKey .Values "dryRun") }}
-{{- $workload := or (lookup "apps/v1" "Deployment" $namespace $name) (lookup "apps/v1" "StatefulSet" $namespace $name) }}
-{{- $isDryRun := false }}
-{{- range dig "spec" "template" "spec" "containers" list $workload }}
-{{- $isDryRun = or $isDryRun (has "--dry-run" .args) }}
+{{- /* The dry run and the trash are read from two objects each, because an upgrade also brings back one that was deleted. */}}
+{{- $statefulSet := lookup "apps/v1" "StatefulSet" $namespace $name }}
+{{- range dig "spec" "template" "spec" "containers" list (or (lookup "apps/v1" "Deployment" $namespace $name) $statefulSet) }}
+{{- if has "--dry-run" .args }}{{ $_ := set $installed "dryRun" true }}{{ end }}
 {{- end }}
 {{- range (lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" $name).rules }}
-{{- $isDryRun = or $isDryRun (and (has "*" .resources) (not (has "delete" .verbs))) }}
+{{- if and (has "*" .resources) (not (has "delete" .verbs)) }}{{ $_ := set $installed "dryRun" true }}{{ end }}
 {{- end }}
-{{- if $isDryRun }}
-{{- fail "dryRun is not set, and this release is a dry run; add --reuse-values to keep your earlier values, or set dryRun=false to begin to delete" }}
-{{- end }}
-{{- end }}
+{{- if $statefulSet }}{{ $_ := set $installed "journal.enabled" true }}{{ end }}
+{{- $trashSet := lookup "apps/v1" "StatefulSet" $namespace $trash }}
+{{- if or $trashSet (lookup "v1" "ServiceAccount" $namespace $trash) }}{{ $_ := set $installed "trash.enabled" true }}{{ end }}
 
-{{- if not (hasKey (.Values.trash | default dict) "enabled") }}
-{{- $trash := print $name "-trash" }}
-{{- if or (lookup "apps/v1" "StatefulSet" $namespace $trash) (lookup "v1" "ServiceAccount" $namespace $trash) }}
-{{- fail "trash.enabled is not set, and this release has a trash; add --reuse-values to keep your earlier values, or set trash.enabled=false to remove the trash" }}
-{{- end }}
-{{- /* The collector itself runs a trash with these flags. */}}
 {{- $config := dig "data" "config.yaml" "" (lookup "v1" "ConfigMap" $namespace $name) | fromYaml }}
-{{- range list "keep-volumes-for" "trash-dir" }}
-{{- if and (hasKey $config .) (not (hasKey $.Values.config .)) }}
-{{- fail (printf "config.%s is not set, and this release has a trash with it; add --reuse-values to keep your earlier values, or set trash.enabled=false to remove the trash" .) }}
+{{- $keys := "^(cascade-limit|controllers|gc-ignored-resources|journal-file|namespaces|orphan-wait-limit|(keep-volumes|scratch|trash|ttl)-.*)$" }}
+{{- $defaults := dict "orphan-wait-limit" `"30s"` "scratch-owners" "not empty" }}
+{{- range $key, $value := $config }}
+{{- $isDefault := eq (toJson $value | replace `""` "[]") (get $defaults $key | default "[]") }}
+{{- if and (regexMatch $keys $key) (not $isDefault) }}{{ $_ := set $installed (print "config." $key) $value }}{{ end }}
 {{- end }}
+
+{{- /* The settings of a trash go with it if the user turns it off. */}}
+{{- if dig "enabled" true (.Values.trash | default dict) }}
+{{- $workload := or $trashSet (lookup "apps/v1" "Deployment" $namespace (print $trash "-volumes")) }}
+{{- $flags := dict }}
+{{- range dig "spec" "template" "spec" "containers" list $workload }}
+{{- range .args }}{{ $flag := splitn "=" 2 . }}{{ $_ := set $flags $flag._0 $flag._1 }}{{ end }}
+{{- end }}
+{{- with without (splitList "," (get $flags "--keep-volumes-classes")) "" }}{{ $_ := set $installed "trash.keepVolumesClasses" . }}{{ end }}
+{{- $settings := dict
+  "keepVolumesFor" (dict "value" (get $flags "--keep-volumes-for") "default" "24h")
+  "maxAge" (dict "value" (get $flags "--trash-max-age") "default" "168h")
+  "maxSize" (dict "value" (get $flags "--trash-max-size") "default" "1Gi")
+  "keyNamespace" (dict "value" (get $flags "--trash-key-secret" | splitList "/" | first) "default" "kube-system") }}
+{{- range $key, $setting := $settings }}
+{{- if and $setting.value (ne $setting.value $setting.default) }}{{ $_ := set $installed (print "trash." $key) $setting.value }}{{ end }}
 {{- end }}
 {{- end }}
 
-{{- /* A default in the place of an earlier setting could let objects or disks expire, or replace the key. */}}
-{{- if (.Values.trash).enabled }}
-{{- $trash := print $name "-trash" }}
-{{- $settings := dict
-  "--keep-volumes-for" (dict "value" "keepVolumesFor" "default" "24h")
-  "--keep-volumes-classes" (dict "value" "keepVolumesClasses" "default" "")
-  "--trash-max-age" (dict "value" "maxAge" "default" "168h")
-  "--trash-max-size" (dict "value" "maxSize" "default" "1Gi")
-  "--trash-key-secret" (dict "value" "keyNamespace" "default" (print "kube-system/" $trash)) }}
-{{- $workload := or (lookup "apps/v1" "StatefulSet" $namespace $trash) (lookup "apps/v1" "Deployment" $namespace (print $trash "-volumes")) }}
-{{- range dig "spec" "template" "spec" "containers" list $workload }}
-{{- range .args }}
-{{- $flag := splitn "=" 2 . }}
-{{- with get $settings $flag._0 }}
-{{- if and (ne $flag._1 .default) (not (hasKey $.Values.trash .value)) }}
-{{- fail (printf "trash.%s is not set, and this release does not have its default; add --reuse-values to keep your earlier values, or set it" .value) }}
+{{- $dropped := list }}
+{{- range $path, $value := $installed }}
+{{- $keys := splitList "." $path }}
+{{- $parent := $.Values }}
+{{- range initial $keys }}{{ $parent = get $parent . | default dict }}{{ end }}
+{{- if not (hasKey $parent (last $keys)) }}{{ $dropped = append $dropped (printf "%s=%s" $path (toJson $value)) }}{{ end }}
 {{- end }}
-{{- end }}
-{{- end }}
-{{- end }}
+{{- if $dropped }}
+{{- fail (printf "this upgrade would drop values that decide what is deleted or kept; to keep them, use --reuse-values, and if that is not enough, add --set-json '%s'; to turn one off, set it to false or []" (join "," $dropped)) }}
 {{- end }}
 {{- end }}
