@@ -1,4 +1,4 @@
-# The image of a release. It contains only the statically linked program, its licenses and its SBOM.
+# The image of a release. It contains only the archive of gc-daemon, whose one program is statically linked.
 # Its context is target/dist, which `cargo xtask dist` writes. To build from source, use ../Dockerfile.
 FROM scratch
 # Only BuildKit sets this argument by itself.

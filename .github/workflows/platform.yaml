@@ -72,11 +72,17 @@ jobs:
         with:
           name: programs-${{ inputs.platform }}
           path: target/programs/${{ inputs.platform }}
+      - name: Install the tools for the packages
+        if: startsWith(inputs.platform, 'linux')
+        run: sudo apt-get update && sudo apt-get install -y help2man rpm
       - run: cargo xtask dist --no-build "$PLATFORM"
       - uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: archives-${{ inputs.platform }}
-          path: target/dist/*.tar.gz
+          path: |
+            target/dist/*.tar.gz
+            target/dist/*.deb
+            target/dist/*.rpm
           if-no-files-found: error
           overwrite: true
           retention-days: 7

@@ -12,7 +12,9 @@ use gc_controllers::{
     Context, ControllerState, Controllers, Election, Leadership, NAMESPACE_REQUESTS_IN_PARALLEL,
     PROTECTION_WORKERS, Settings, THREADS_STOP_WITHIN, open_files, run_event_loop,
 };
-use gc_serve::{Access, Certificate, Files, Guard, Pages, Port, SECURE_CONNECTIONS_MAX, Security, Server};
+use gc_serve::{
+    Access, Certificate, Files, Guard, Pages, Port, SECURE_CONNECTIONS_MAX, Security, Server, TlsSettings,
+};
 use gc_telemetry::FLUSH_WITHIN;
 use gc_telemetry::events::Recorder;
 use gc_telemetry::health::Health;
@@ -24,7 +26,7 @@ use serde_json::json;
 use crate::error::Error;
 use crate::flags::{Controller, Flags};
 use crate::settings::{exemptions, protections, retention, settings, trash};
-use crate::{COMMIT, config_file, reload};
+use crate::{COMMIT, config_file, reload, safeguards};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -55,7 +57,19 @@ pub fn stop_timeout(flags: &Flags) -> Duration {
 /// A one-line message that says what to do: the configuration or the address is invalid, or a required thread could not
 /// be started or has ended. Temporary errors, such as an API server that is down, are logged and retried.
 pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
-    run_daemon(flags, Host::Daemon, stop, &drop).map_err(|error| error.to_string())
+    daemon_with_health(flags, stop, &drop)
+}
+
+/// Like [`daemon`]. `on_start` receives the state behind `/livez` and `/readyz`.
+///
+/// # Errors
+/// As [`daemon`].
+pub fn daemon_with_health(
+    flags: &Flags,
+    stop: &Receiver<()>,
+    on_start: &dyn Fn(Arc<Health>),
+) -> Result<(), String> {
+    run_daemon(flags, Host::Daemon, stop, on_start).map_err(|error| error.to_string())
 }
 
 /// Like [`daemon`], for a test: connects with `config`, and ignores `--kubeconfig` and `--context`. `on_start` receives
@@ -162,10 +176,15 @@ fn run_daemon(
         .of_commit(commit)
         .of_cluster(&config)
         .with_trash(&client, flags.trash.trash_dir.clone());
-    let (reloads, _stop_reloads) = reload::start(flags, pages.flags.clone(), metrics.clone())?;
+    let safeguards = sources.health.safeguards();
+    safeguards.update(safeguards::values(flags));
+    let (reloads, _stop_reloads) =
+        reload::start(flags, pages.flags.clone(), metrics.clone(), safeguards.clone())?;
     let secure_server = serve_securely(flags, &pages, &config, &options)?;
     let server = serve(flags, host, pages)?;
-    let election = flags.lease().map(|lease| Election::start(&config, &options, lease, flags.timing()));
+    let election = flags
+        .lease()
+        .map(|lease| Election::start(&config, &options, lease, flags.timing(), safeguards.clone()));
     let election = election.transpose().map_err(Error::Controllers)?;
     election.iter().for_each(|it| metrics.add_client(config.server(), it.request_counts.clone()));
     let leadership = election
@@ -201,6 +220,10 @@ fn run_daemon(
     metrics.observed.flush(&journal);
     journal.flush();
     context.recording.iter().for_each(Recording::flush);
+    // The user of `kubectl gc ui` has not asked for a dry run.
+    if let (Some(verdict), Host::Daemon | Host::Test(_)) = (metrics.last_verdict(), host) {
+        verdict.log();
+    }
     drop((server, secure_server));
     outcome.map_err(Error::Controllers)
 }
@@ -265,8 +288,10 @@ fn serve_securely(
     }
     let files = flags.tls_cert_file.clone().zip(flags.tls_private_key_file.clone());
     let files = files.map(|(certificate, key)| Files { certificate, key });
+    let tls =
+        TlsSettings { min_version: flags.tls_min_version, client_ca_file: flags.client_ca_file.clone() };
     let security = Security {
-        certificate: Certificate::new(files).map_err(Error::Certificate)?,
+        certificate: Certificate::new(files, tls).map_err(Error::Certificate)?,
         access: Access::new(config, options).map_err(Error::Client)?,
     };
     pages.metrics.add_client(config.server(), security.access.request_counts());

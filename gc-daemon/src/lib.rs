@@ -13,6 +13,7 @@ pub mod flags;
 mod fuzz;
 mod reload;
 pub mod replay;
+mod safeguards;
 mod settings;
 pub mod threads;
 mod ttl_list;

@@ -3,6 +3,7 @@
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod static_glibc;
+mod watchdog;
 
 use std::error::Error;
 use std::fmt::Display;
@@ -13,7 +14,7 @@ use std::thread::Builder;
 use clap::Parser;
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
 use gc_controllers::open_files;
-use gc_daemon::daemon::{daemon, stop_timeout};
+use gc_daemon::daemon::{daemon_with_health, stop_timeout};
 use gc_daemon::flags::Flags;
 use gc_daemon::replay;
 use gc_telemetry::logging;
@@ -88,7 +89,7 @@ fn run(flags: Flags) -> Result<(), Box<dyn Error>> {
     let (ended_in, ended) = bounded(1);
     let body = move || {
         // Sending fails if the main thread has already timed out waiting for this thread.
-        let _ = ended_in.send(daemon(&flags, &stopped));
+        let _ = ended_in.send(daemon_with_health(&flags, &stopped, &watchdog::start));
     };
     Builder::new()
         .name("event-loop".into())

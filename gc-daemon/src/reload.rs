@@ -14,12 +14,13 @@ use gc_controllers::Reloadable;
 use gc_serve::FlagValues;
 use gc_telemetry::logging;
 use gc_telemetry::metrics::Metrics;
+use gc_telemetry::safeguards::Safeguards;
 use gc_threads::lock;
 use log::{info, warn};
 
 use crate::error::Error;
 use crate::flags::Flags;
-use crate::{config_file, settings};
+use crate::{config_file, safeguards, settings};
 
 /// The flags that can change while the program runs.
 const RELOADABLE: [&str; 6] =
@@ -45,6 +46,7 @@ pub(crate) fn start(
     flags: &Flags,
     values: FlagValues,
     metrics: Arc<Metrics>,
+    safeguards: Arc<Safeguards>,
 ) -> Result<(Receiver<Box<Reloadable>>, Sender<()>), Error> {
     let (stop, stopped) = bounded(0);
     let Some(file) = flags.reloaded_file().map(Path::to_owned) else { return Ok((never(), stop)) };
@@ -60,7 +62,7 @@ pub(crate) fn start(
             let current = config_file::read(&file);
             if current == previous && applied.as_ref() != Some(&current) {
                 match flags.with_file(current.clone()) {
-                    Ok(flags) => apply(&flags, &values, &metrics, &changes),
+                    Ok(flags) => apply(&flags, &values, &metrics, &safeguards, &changes),
                     Err(exit) => {
                         metrics.config_outdated.set(1);
                         warn!("{}; the previous settings stay in effect", exit.problem());
@@ -76,7 +78,13 @@ pub(crate) fn start(
 }
 
 /// Applies the flags that can be reloaded, and warns about changes of the others.
-fn apply(flags: &Flags, values: &FlagValues, metrics: &Metrics, changes: &Sender<Box<Reloadable>>) {
+fn apply(
+    flags: &Flags,
+    values: &FlagValues,
+    metrics: &Metrics,
+    safeguards: &Safeguards,
+    changes: &Sender<Box<Reloadable>>,
+) {
     let before = lock(values).clone();
     let changed = flags.values.clone().into_iter().filter(|(name, value)| before.get(name) != Some(value));
     let (applied, others): (BTreeMap<_, _>, _) =
@@ -86,6 +94,9 @@ fn apply(flags: &Flags, values: &FlagValues, metrics: &Metrics, changes: &Sender
     }
     // Sending fails only if the daemon is stopping and has dropped the receiver.
     _ = changes.send(Box::new(settings::reloadable(flags)));
+    let mut in_effect = safeguards::values(flags);
+    in_effect.retain(|name, _| applied.contains_key(name));
+    safeguards.update(in_effect);
     metrics.config_outdated.set((!others.is_empty()).into());
     lock(values).extend(applied.clone());
     others.keys().for_each(|name| warn!("--config: {name} has changed; restart gc-daemon to apply it"));

@@ -22,6 +22,11 @@ host_platform() {
     esac
 }
 
+# In seconds since 1970. Without a repository, it is the time of a file, which `git archive` sets to that of the commit.
+commit_time() {
+    git --git-dir=.git log -1 --format=%ct 2> /dev/null || stat --format=%Y Cargo.toml
+}
+
 program_of() {
     if [[ $1 == gc-cli ]]; then echo kubectl-gc; else echo "$1"; fi
 }

@@ -19,7 +19,7 @@ enum Command {
     Ci(ci::Flags),
     /// Change the code that decides in thousands of small ways, and check that the tests notice; takes hours
     Mutants(mutants::Mutants),
-    /// Build the archives of a release into target/dist, and check them
+    /// Build the archives and packages of a release into target/dist, and check them
     Dist {
         /// linux-amd64 or linux-arm64, by default both; with --no-build also darwin-amd64, darwin-arm64 or windows-amd64
         platforms: Vec<String>,

@@ -98,6 +98,9 @@ impl Flags {
                 self.kube_api_burst
             ));
         }
+        if self.client_ca_file.is_some() && self.secure_port == 0 {
+            return Some("--client-ca-file: has no effect without --secure-port".into());
+        }
         match (&self.tls_cert_file, &self.tls_private_key_file, self.secure_port) {
             (Some(_), Some(_), 0) => Some("--tls-cert-file: has no effect without --secure-port".into()),
             (Some(_), None, _) => Some("--tls-cert-file: needs --tls-private-key-file".into()),

@@ -12,6 +12,7 @@ use gc_core::cascades::{CascadeLimit, lease};
 use gc_core::leader_election::Timing;
 use gc_graph::Coordinate;
 use gc_loss::scratch::ExemptOwner;
+use gc_serve::TlsVersion;
 use gc_telemetry::logging::LogFormat;
 
 use super::controllers::{Controller, ControllerChoice};
@@ -271,6 +272,7 @@ pub struct Flags {
     /// Log what would be deleted and why, but change nothing.
     ///
     /// This also works while another garbage collector runs. Objects that the other one deletes first are not logged.
+    /// The page /status and the end of the log have the verdict: which of these objects nobody else has deleted.
     #[arg(long, help_heading = "Operation")]
     pub dry_run: bool,
 
@@ -314,7 +316,7 @@ pub struct Flags {
     /// The HTTPS port for metrics, health checks and debug pages; 0 turns it off.
     ///
     /// Use this port for probes and Prometheus. Anyone can read the health checks on it. Every other page needs a
-    /// token, and the API server must allow the token's user to get the page's path.
+    /// token or a client certificate, and the API server must allow its user to get the page's path.
     #[arg(long, value_name = "PORT", help_heading = "Operation", default_value = "0", allow_negative_numbers = true, value_parser = values::port)]
     pub(crate) secure_port: u16,
 
@@ -333,11 +335,24 @@ pub struct Flags {
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = values::path)]
     pub(crate) tls_private_key_file: Option<PathBuf>,
 
+    /// The oldest version of TLS that --secure-port accepts: VersionTLS12 or VersionTLS13.
+    ///
+    /// VersionTLS10 and VersionTLS11 mean VersionTLS12, because gc-daemon has no older version.
+    #[arg(long, value_name = "VERSION", help_heading = "Operation", default_value = "VersionTLS12", value_parser = values::tls_version)]
+    pub(crate) tls_min_version: TlsVersion,
+
+    /// The authorities whose client certificates --secure-port accepts in the place of a token, in PEM.
+    ///
+    /// A certificate's common name is the user, and its organizations are the groups. A client that sends any other
+    /// certificate cannot connect. gc-daemon reloads the file within seconds after it changes.
+    #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = values::path)]
+    pub(crate) client_ca_file: Option<PathBuf>,
+
     /// The file to which the journal is written, as JSON lines.
     ///
     /// The journal says why each object was deleted or changed. When the file reaches 50 MiB, it is renamed to FILE.1,
-    /// and the three newest old files are kept. Without this flag, the journal is only in memory. Each instance needs
-    /// its own file.
+    /// and the three newest old files are kept. Each instance needs its own file. The default is
+    /// $GC_DAEMON_JOURNAL_FILE, which the systemd service sets. Without a file, the journal is only in memory.
     #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = values::path)]
     pub(crate) journal_file: Option<PathBuf>,
 

@@ -27,6 +27,9 @@ const SAFEGUARDS: [&str; 6] = [
     "trash-dir",
     "ttl-config",
 ];
+/// The variable with the default of `--journal-file`. If the systemd unit passed the flag instead, users could set
+/// neither the flag nor its key in the `--config` file.
+const JOURNAL_FILE_VARIABLE: &str = "GC_DAEMON_JOURNAL_FILE";
 
 impl Flags {
     /// Parses a command line. The first argument is the program name. `Err` contains the text to print and the exit
@@ -60,7 +63,18 @@ impl Flags {
         flags.check_combinations().map_err(|problem| Exit::bad_flag(&problem.to_string()))?;
         flags.warnings = flags.ineffective_flag_warnings(&matches);
         flags.values = values(&matches);
+        flags.apply_default_journal_file();
         Ok(flags)
+    }
+
+    fn apply_default_journal_file(&mut self) {
+        let is_chosen = self.journal_file.is_some() || self.from_file.contains_key("journal-file");
+        if !is_chosen
+            && let Some(path) = std::env::var_os(JOURNAL_FILE_VARIABLE).filter(|path| !path.is_empty())
+        {
+            self.values.insert("journal-file".into(), path.to_string_lossy().into_owned());
+            self.journal_file = Some(path.into());
+        }
     }
 
     fn matches(args: &[OsString]) -> Result<ArgMatches, Exit> {

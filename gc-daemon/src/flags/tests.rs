@@ -281,6 +281,8 @@ fn r7_a_bad_flag_gets_one_line() {
         --secure-port 65536: must be a whole number from 0 to 65535
         --bind-address 0.0.0.0:443: must be an IP address such as 0.0.0.0 or ::, without a port
         --tls-cert-file a: --tls-cert-file: needs --tls-private-key-file; set that, too
+        --client-ca-file a: --client-ca-file: has no effect without --secure-port; set that, too
+        --tls-min-version 1.3: must be VersionTLS12 or VersionTLS13
         --tls-private-key-file a: --tls-private-key-file: needs --tls-cert-file; set that, too
         --tls-cert-file a --tls-private-key-file b: --tls-cert-file: has no effect without --secure-port; set that, too
         --kube-api-qps 20 --kube-api-burst 1e3: --kube-api-burst 1e3: must be a whole number from 0 to 10000

@@ -7,6 +7,7 @@ use std::time::Duration;
 use gc_api::parse_duration;
 use gc_core::cascades::{CASCADE_LIMIT_MAX, CascadeLimit, RESTORED};
 use gc_loss::scratch::ExemptOwner;
+use gc_serve::TlsVersion;
 use gc_telemetry::logging::{LogFormat, VERBOSITY_MAX};
 use gc_telemetry::text::{DNS_SUBDOMAIN_BYTES_MAX, is_dns_subdomain};
 
@@ -230,6 +231,14 @@ pub(super) fn log_format(text: &str) -> Result<LogFormat, Invalid> {
         "text" => Ok(LogFormat::Text),
         "json" => Ok(LogFormat::Json),
         _ => Err(Invalid::Rule("must be text or json")),
+    }
+}
+
+pub(super) fn tls_version(text: &str) -> Result<TlsVersion, Invalid> {
+    match text {
+        "VersionTLS10" | "VersionTLS11" | "VersionTLS12" => Ok(TlsVersion::Tls12),
+        "VersionTLS13" => Ok(TlsVersion::Tls13),
+        _ => Err(Invalid::Rule("must be VersionTLS12 or VersionTLS13")),
     }
 }
 

@@ -1,8 +1,9 @@
 //! R4: a dry run decides and logs, and changes nothing.
 
 use gc_tests::sim::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 
+use crate::process::{Daemon, SilentServer};
 use crate::world::World;
 
 #[test]
@@ -49,6 +50,46 @@ fn r4_dry_run_counts_garbage_while_it_stays() {
         json!({"apiVersion": "v1", "kind": "ConfigMap", "name": "heir", "uid": world.uid("cm/heir @ns")});
     world.patch("cm/adopted @ns", &json!({"metadata": {"ownerReferences": [heir]}}));
     world.until("one is left", |world| world.daemon.metric("gc_dry_run_garbage_objects") == Some(1.0));
+
+    let status: Value = serde_json::from_str(&world.daemon.page("/status?format=json&limit=2").1).unwrap();
+    let verdict = &status["verdict"];
+    assert_eq!(verdict["conclusion"], "differs");
+    assert_eq!([&verdict["wouldHaveDeleted"], &verdict["gone"], &verdict["terminating"]], [5, 1, 1]);
+    assert_eq!(verdict["stillThere"]["count"], 3);
+    assert_eq!(verdict["stillThere"]["items"].as_array().unwrap().len(), 2);
+}
+
+#[test]
+fn r4b_status_and_last_lines_name_what_stays() {
+    let objects = "cm/owner @ns\ncm/stays @ns owners=[cm/owner]\ncm/goes @ns owners=[cm/owner]";
+    let mut world = World::with(objects, &["--dry-run"], |_| {});
+    world.delete("cm/owner @ns", "Background");
+    world.until("both are garbage", |world| world.daemon.metric("gc_dry_run_garbage_objects") == Some(2.0));
+    world.delete("cm/goes @ns", "Background");
+    world.until("one has gone", |world| world.daemon.metric("gc_dry_run_garbage_objects") == Some(1.0));
+    let (_, status) = world.daemon.page("/status");
+    world.daemon.terminate();
+    for text in [
+        "verdict of the dry run after ",
+        "it would have deleted 2 objects: 1 gone meanwhile, 0 terminating, 1 still there",
+        &format!("ConfigMap.v1 ns/stays ({}): still there after ", world.uid("cm/stays @ns")),
+        "; its owners are gone or wait for it: ConfigMap owner of v1",
+        "incomplete: it has seen too little garbage",
+    ] {
+        assert!(status.contains(text), "{text}: {status}");
+        assert_eq!(world.daemon.log_count(text), 1, "{text}");
+    }
+    assert_eq!(world.daemon.log_count("it is not ready"), 0);
+}
+
+#[test]
+fn r4b_dry_run_without_a_server_shows_nothing() {
+    let server = SilentServer::start();
+    let mut daemon = Daemon::start(&server.url(), &["--dry-run"]);
+    daemon.wait_for_log("this is a dry run");
+    daemon.terminate();
+    assert_eq!(daemon.log_count("verdict of the dry run after 0s: inconclusive"), 1);
+    assert_eq!(daemon.log_count("incomplete: it is not ready: waiting for discovery"), 1);
 }
 
 #[test]

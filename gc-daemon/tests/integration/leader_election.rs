@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
 
-use crate::process::{DEADLINE, Daemon, eventually};
+use crate::process::{DEADLINE, Daemon, TempFile, eventually};
 use crate::world::{World, for_daemon, status};
 
 /// Short durations, so that the Lease expires quickly.
@@ -157,4 +157,34 @@ fn r3_server_without_leases_is_reported() {
     });
     assert_eq!(world.daemon.log_count("collecting: "), 0);
     assert!(world.show().contains("cm/a"));
+}
+
+#[test]
+fn r3_leader_logs_the_loss_of_its_lease() {
+    let world = World::with("", &ELECTION, |_| {});
+    world.daemon.wait_for_log("this instance leads");
+    world.fault(FaultRule::new(&format!("{LEASE}/*"), status(500, "InternalError", "etcd is down")));
+    world
+        .daemon
+        .wait_for_log("this instance no longer leads, and deletes nothing until it is elected again: it ");
+}
+
+#[test]
+fn r3b_standby_reports_a_leader_without_its_limit() {
+    let election =
+        ["--leader-elect", "--leader-elect-retry-period=200ms", "--leader-elect-lease-duration=300s"];
+    let config = TempFile::new("v: 0");
+    let world = World::with("", &[&election[..], &["--config", &config.path]].concat(), |_| {});
+    let leader = holder(&world);
+    let standby = Daemon::start(&world.front.url(), &[&election[..], &["--cascade-limit=data"]].concat());
+    let difference = "--cascade-limit is data here and not set there";
+    standby.wait_for_log(difference);
+    assert!(standby.page("/status").1.contains(difference));
+    assert_eq!(standby.metric("gc_settings_differing"), Some(1.0));
+
+    std::fs::write(&config.path, "cascade-limit: data").unwrap();
+    standby.wait_for_log("the settings that protect data are the same as the leader's");
+    assert_eq!(standby.metric("gc_settings_differing"), Some(0.0));
+    assert_eq!(standby.log_count(difference), 1);
+    assert_eq!(holder(&world), leader);
 }

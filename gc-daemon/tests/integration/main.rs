@@ -45,6 +45,8 @@ mod secure_port;
 mod signals;
 mod stored;
 mod survival;
+mod systemd;
+mod tls;
 mod trash;
 mod ttl;
 mod version;

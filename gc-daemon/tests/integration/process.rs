@@ -1,7 +1,7 @@
 //! Runs the daemon as a child process, and reads its log and its HTTP pages.
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
@@ -156,7 +156,14 @@ impl Daemon {
         self.child.wait().unwrap();
     }
 
-    /// Sends the token once it is in the log. Without it, the daemon would search all sockets at each poll.
+    /// The number of bytes that the process has read from files.
+    #[cfg(target_os = "linux")]
+    pub fn bytes_read(&self) -> usize {
+        let counts = std::fs::read_to_string(format!("/proc/{}/io", self.child.id())).unwrap();
+        counts.lines().find_map(|line| line.strip_prefix("rchar: ")).unwrap().parse().unwrap()
+    }
+
+    /// Sends the token once it is in the log. Without it, the daemon would start lsof at each poll on macOS.
     fn request(&self, address: SocketAddr, method: &str, path: &str, body: &str) -> Option<(u16, String)> {
         let token =
             self.log.lock().unwrap().iter().find_map(|line| Some(line.split_once("?token=")?.1.to_owned()));
@@ -199,6 +206,19 @@ pub fn limited(limit: &str) -> Command {
     let script = format!("ulimit {limit} && exec \"$0\" \"$@\"");
     command.env_clear().stdin(Stdio::null()).args(["-c", &script, env!("CARGO_BIN_EXE_gc-daemon")]);
     command
+}
+
+/// An API server that never answers.
+pub struct SilentServer(TcpListener);
+
+impl SilentServer {
+    pub fn start() -> SilentServer {
+        SilentServer(TcpListener::bind("127.0.0.1:0").unwrap())
+    }
+
+    pub fn url(&self) -> String {
+        format!("http://{}", self.0.local_addr().unwrap())
+    }
 }
 
 pub fn kubeconfig(url: &str) -> String {

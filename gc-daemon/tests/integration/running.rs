@@ -80,6 +80,7 @@ fn r2_metrics_have_kube_controller_managers_names() {
         gc_orphaning_owners_waiting gauge
         gc_permissions_missing gauge
         gc_requests_total counter
+        gc_settings_differing gauge
         gc_trash_bytes gauge
         gc_trash_unrecorded_resources gauge
         gc_unanswering_resources gauge

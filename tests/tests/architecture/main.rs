@@ -415,6 +415,8 @@ fn r11_each_alert_has_a_section() {
     let alerts: Vec<&str> = rules.lines().filter_map(|line| line.trim().strip_prefix("- alert: ")).collect();
     let sections: Vec<&str> = page.lines().filter_map(|line| line.strip_prefix("## Gc")).collect();
     assert_eq!(alerts, sections.iter().map(|name| format!("Gc{name}")).collect::<Vec<_>>());
+    let links = rules.lines().filter_map(|line| line.trim().strip_prefix("runbook_url: docs/alerts.md#"));
+    assert_eq!(links.collect::<Vec<_>>(), alerts.iter().map(|name| name.to_lowercase()).collect::<Vec<_>>());
 }
 
 #[test]

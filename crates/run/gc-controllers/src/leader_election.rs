@@ -19,6 +19,7 @@ use gc_graph::Coordinate;
 use gc_telemetry::cascades::RELEASE_ANNOTATION;
 use gc_telemetry::health::Failure;
 use gc_telemetry::metrics::status_code;
+use gc_telemetry::safeguards::{self, Safeguards};
 use gc_threads::lock;
 use jiff::Timestamp;
 use log::{info, warn};
@@ -101,6 +102,17 @@ impl Leadership {
                 let cause = state.failure.as_deref().unwrap_or("the election has not ended");
                 Some(Err(Failure(format!("nobody is the leader, so nothing is collected: {cause}"))))
             }
+        }
+    }
+
+    /// Why an instance that has led no longer does.
+    pub(crate) fn cause_of_loss(&self) -> String {
+        let state = lock(&self.state);
+        match (state.leader_until, &state.failure) {
+            (None, _) if state.holder.is_empty() => "somebody has removed it from the Lease".to_owned(),
+            (None, _) => format!("{} holds the Lease", state.holder),
+            (Some(_), Some(failure)) => format!("it could not renew {failure}"),
+            (Some(_), None) => "it has not renewed the Lease within --leader-elect-renew-deadline".to_owned(),
         }
     }
 
@@ -234,6 +246,7 @@ impl Election {
         options: &Options,
         lease: Coordinate,
         timing: Timing,
+        safeguards: Arc<Safeguards>,
     ) -> Result<Election, error::Error> {
         // Time out after half of the renew deadline, which leaves enough time to retry a renewal.
         let response_timeout = timing.renew_deadline / 2;
@@ -241,7 +254,14 @@ impl Election {
         let client = Client::new(config, &options).map_err(error::Error::Client)?;
         let elector = LeaderElector::new(&identity(), timing);
         let (writer, request_counts) = (Writer::new(client.clone()), client.request_counts());
-        let client = LeaseClient { client, writer, lease: lease.clone(), last: Value::Null, failure: None };
+        let client = LeaseClient {
+            client,
+            writer,
+            lease: lease.clone(),
+            safeguards,
+            last: Value::Null,
+            failure: None,
+        };
         let leadership = Arc::new(Leadership::default());
         let (changes_in, changes) = bounded(1);
         let (lease_changed, notifications) = bounded(1);
@@ -297,6 +317,7 @@ impl Candidate {
                 let reply = self.client.send(request, self.leadership.held_to_save().as_ref());
                 self.elector.handle(current_time(), reply);
                 self.leadership.update(&self.elector, &self.client);
+                self.compare_settings();
             }
             let is_leader = self.leadership.is_leader();
             if is_leader != was_leader {
@@ -315,6 +336,15 @@ impl Candidate {
             }
         }
         self.release();
+    }
+
+    fn compare_settings(&self) {
+        match self.elector.holder().filter(|holder| *holder != self.elector.identity()) {
+            Some(leader) => {
+                self.client.safeguards.compare(leader, self.client.annotation(safeguards::ANNOTATION));
+            }
+            None => self.client.safeguards.forget_leader(),
+        }
     }
 
     fn release(mut self) {
@@ -339,6 +369,8 @@ struct LeaseClient {
     /// This writer works without leadership, because an instance becomes the leader by writing the Lease.
     writer: Writer,
     lease: Coordinate,
+    /// Each write publishes the settings of this instance.
+    safeguards: Arc<Safeguards>,
     /// The Lease from the last successful response. Updates start from this object, to preserve unknown fields.
     last: Value,
     /// Why the last request has failed, and what to do.
@@ -416,6 +448,7 @@ impl LeaseClient {
             "" => annotations.remove(HELD_ANNOTATION),
             held => annotations.insert(HELD_ANNOTATION.into(), held.into()),
         };
+        annotations.insert(safeguards::ANNOTATION.into(), self.safeguards.annotation(&lease.holder).into());
         object["metadata"]["annotations"] = annotations.into();
         lease::mark(&mut object);
         object.to_string()
@@ -486,7 +519,7 @@ mod tests {
             ..Coordinate::default()
         };
         let config = Config::plain(&front.url());
-        let election = Election::start(&config, &Options::default(), lease, timing).unwrap();
+        let election = Election::start(&config, &Options::default(), lease, timing, Arc::default()).unwrap();
         let deadline = Instant::now() + Duration::from_secs(30);
         election.leadership.wait(|| deadline < Instant::now());
         assert!(election.leadership.is_leader());

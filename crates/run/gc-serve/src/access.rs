@@ -1,5 +1,5 @@
 //! Authentication and authorization for the secure port (R13). As in kube-controller-manager, both are delegated to the
-//! API server.
+//! API server, unless a client certificate names the user.
 
 use std::cell::Cell;
 use std::sync::Mutex;
@@ -38,12 +38,36 @@ const DECISIONS_MAX: usize = 1_000;
 /// Asks the API server who may read which page.
 pub struct Access {
     client: Client,
-    /// The cache of granted permissions. It maps a token, a verb and a path to the time of the review and the token's
-    /// user. Denials are not cached, so that a new permission works at once, and so that nobody can fill the cache with
-    /// invalid tokens.
-    allowed: Mutex<HashMap<[String; 3], (Instant, Value)>>,
+    /// The cache of granted permissions, each with the time of the review and the user. Denials are not cached, so that
+    /// a new permission works at once, and so that nobody can fill the cache with invalid tokens.
+    allowed: Mutex<HashMap<Permission, (Instant, Value)>>,
     /// Caches what a [`Viewer`] may see. Maps the JSON spec of a SubjectAccessReview to its time and its result.
     decisions: Mutex<HashMap<String, (Instant, bool)>>,
+}
+
+#[derive(PartialEq, Eq, Hash)]
+struct Permission {
+    credential: Credential,
+    verb: String,
+    path: String,
+}
+
+/// How a client says who it is.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) enum Credential {
+    Token(String),
+    /// The user of a verified client certificate.
+    Certificate(Value),
+}
+
+impl Credential {
+    /// As in Kubernetes, the user of a certificate comes before the token in the `Authorization` header.
+    pub(crate) fn of(certified_user: Option<&Value>, authorization: &[u8]) -> Option<Credential> {
+        match certified_user {
+            Some(user) => Some(Credential::Certificate(user.clone())),
+            None => bearer_token(authorization).map(|token| Credential::Token(token.to_owned())),
+        }
+    }
 }
 
 /// What a request does, in the terms of a ClusterRole's rule for `nonResourceURLs`.
@@ -132,28 +156,29 @@ impl Access {
         Ok(Access { client, allowed: Mutex::default(), decisions: Mutex::default() })
     }
 
-    /// Checks whether the bearer token in the `Authorization` header allows this action.
+    /// Checks whether the credential allows this action.
     ///
     /// # Errors
     ///
-    /// The token is missing or invalid (401), access is denied (403), or a review has failed (503).
+    /// The credential is missing or invalid (401), access is denied (403), or a review has failed (503).
     pub(crate) fn check(
         &self,
-        authorization: &[u8],
+        credential: Option<Credential>,
         action: Action<'_>,
         now: Instant,
     ) -> Result<Viewer<'_>, Answer> {
-        let Some(token) = bearer_token(authorization) else {
+        let Some(credential) = credential else {
             return Err(Answer::error(401, "send a token in the header: Authorization: Bearer TOKEN"));
         };
-        let permission = [token, action.verb, action.path].map(str::to_owned);
+        let permission =
+            Permission { credential: credential.clone(), verb: action.verb.into(), path: action.path.into() };
         let counts = |since: &Instant| now.saturating_duration_since(*since) < PERMISSION_TTL;
         let viewer =
             |user| Viewer::User { access: self, user, now, reviews_left: REVIEWS_PER_RESPONSE_MAX.into() };
         if let Some((_, user)) = lock(&self.allowed).get(&permission).filter(|it| counts(&it.0)) {
             return Ok(viewer(user.clone()));
         }
-        let user = self.ask(token, action)?;
+        let user = self.ask(credential, action)?;
         let mut allowed = lock(&self.allowed);
         allowed.retain(|_, (since, _)| counts(since));
         if allowed.len() < PERMISSIONS_MAX {
@@ -162,7 +187,7 @@ impl Access {
         Ok(viewer(user))
     }
 
-    fn ask(&self, token: &str, Action { verb, path }: Action<'_>) -> Result<Value, Answer> {
+    fn ask(&self, credential: Credential, Action { verb, path }: Action<'_>) -> Result<Value, Answer> {
         let review = |review, spec| {
             self.client.review(review, &spec).map_err(|error| {
                 // Unauthenticated clients can trigger this warning. They cannot flood the log, because repeats are
@@ -172,18 +197,23 @@ impl Access {
                 Answer::error(503, why)
             })
         };
-        let owner = review(Review::Token, json!({ "token": token }))?;
-        if owner["authenticated"] != true {
-            return Err(Answer::error(401, "the API server does not accept this token"));
-        }
-        let user = &owner["user"];
-        let spec = access_review(user, "nonResourceAttributes", json!({ "path": path, "verb": verb }));
+        let user = match credential {
+            Credential::Certificate(user) => user,
+            Credential::Token(token) => {
+                let owner = review(Review::Token, json!({ "token": token }))?;
+                if owner["authenticated"] != true {
+                    return Err(Answer::error(401, "the API server does not accept this token"));
+                }
+                owner["user"].clone()
+            }
+        };
+        let spec = access_review(&user, "nonResourceAttributes", json!({ "path": path, "verb": verb }));
         if review(Review::SubjectAccess, spec)?["allowed"] != true {
             let name = &user["username"];
             let why = format!("{name} may not {verb} {path}; bind a ClusterRole with this nonResourceURL");
             return Err(Answer::error(403, &why));
         }
-        Ok(user.clone())
+        Ok(user)
     }
 
     /// Counts the review requests.

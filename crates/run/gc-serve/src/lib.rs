@@ -10,6 +10,7 @@
 mod access;
 mod answer;
 mod certificate;
+mod client_certificate;
 mod dispatch;
 #[cfg(test)]
 mod fuzz;
@@ -26,7 +27,7 @@ mod trash;
 mod verbosity;
 
 pub use access::Access;
-pub use certificate::{Certificate, CertificateError, Files};
+pub use certificate::{Certificate, CertificateError, Files, TlsSettings, TlsVersion};
 pub use guard::Guard;
 pub use live_page::commands::WriteCommand;
 pub use pages::{FlagValues, Pages, ToConfig};

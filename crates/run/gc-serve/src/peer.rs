@@ -1,5 +1,8 @@
 //! Asks the operating system which user has opened a TCP connection over loopback.
 
+#[cfg(target_os = "linux")]
+mod sock_diag;
+
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::net::{IpAddr, SocketAddr, TcpStream};
@@ -11,10 +14,19 @@ const TABLES: [&str; 2] = ["/proc/self/net/tcp", "/proc/self/net/tcp6"];
 const READS_MAX: usize = 4;
 
 /// A socket, named by the two addresses of its connection.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 struct Ends {
     local: SocketAddr,
     remote: SocketAddr,
+}
+
+/// What Linux says about a socket.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Socket {
+    ends: Ends,
+    user: u32,
+    /// A closed socket has no inode, and Linux shows it as root's, whoever has opened it.
+    is_open: bool,
 }
 
 /// The ID of the user who has the other end of `stream` open. `None` if the system does not say, as on Windows.
@@ -23,8 +35,9 @@ pub(crate) fn user_of(stream: &TcpStream) -> Option<u32> {
     if cfg!(target_os = "macos") { ask_lsof(socket) } else { ask_linux(socket) }
 }
 
-fn ask_linux(socket: Ends) -> Option<u32> {
-    let mut users = (0..READS_MAX).filter_map(|_| TABLES.iter().find_map(|path| search_table(path, socket)));
+fn ask_linux(ends: Ends) -> Option<u32> {
+    let sockets = (0..READS_MAX).filter_map(|_| find_socket(ends));
+    let mut users = sockets.filter(|socket| socket.is_open).map(|socket| socket.user);
     match users.next()? {
         // A socket that is closed while its row is written can appear to be root's. It is not open at a second read.
         0 => users.next(),
@@ -32,20 +45,29 @@ fn ask_linux(socket: Ends) -> Option<u32> {
     }
 }
 
-fn search_table(path: &str, socket: Ends) -> Option<u32> {
-    let rows = BufReader::new(File::open(path).ok()?).lines();
-    rows.map_while(Result::ok).find_map(|row| user_in_row(&row, socket))
+fn find_socket(ends: Ends) -> Option<Socket> {
+    #[cfg(target_os = "linux")]
+    if let Some(socket) = sock_diag::find(ends) {
+        return Some(socket);
+    }
+    // A kernel without the module tcp_diag answers as if there were no such socket.
+    search_tables(ends)
 }
 
-fn user_in_row(row: &str, socket: Ends) -> Option<u32> {
+fn search_tables(ends: Ends) -> Option<Socket> {
+    let tables = TABLES.iter().filter_map(|path| File::open(path).ok());
+    let mut rows = tables.flat_map(|table| BufReader::new(table).lines().map_while(Result::ok));
+    rows.find_map(|row| open_socket_in_row(&row, ends))
+}
+
+fn open_socket_in_row(row: &str, wanted: Ends) -> Option<Socket> {
     let fields: Vec<&str> = row.split_ascii_whitespace().collect();
     let [_, local, remote, _, _, _, _, user, _, inode, ..] = fields[..] else { return None };
     let ends = Ends { local: parse_address(local)?, remote: parse_address(remote)? };
-    // A closed socket has no inode, and Linux shows it as root's, whoever has opened it.
-    if ends != socket || inode == "0" {
+    if ends != wanted || inode == "0" {
         return None;
     }
-    user.parse().ok()
+    Some(Socket { ends, user: user.parse().ok()?, is_open: true })
 }
 
 /// Parses an address such as `0100007F:2816`, whose words of 32 bits are in the byte order of the machine.
@@ -91,7 +113,7 @@ mod tests {
         let user = |addresses: &str, user: u32, inode: u32| {
             let row =
                 format!("  7: {addresses} 01 00000000:00000000 00:00000000 00000000 {user} 0 {inode} 1");
-            user_in_row(&row, ends("127.0.0.1:40000", "127.0.0.1:10262"))
+            open_socket_in_row(&row, ends("127.0.0.1:40000", "127.0.0.1:10262")).map(|socket| socket.user)
         };
         assert_eq!(user("0100007F:9C40 0100007F:2816", 1000, 55), Some(1000));
         let mapped = "0000000000000000FFFF00000100007F";

@@ -26,7 +26,7 @@ gc-daemon, the Kubernetes garbage collector
 /livez      whether the process lives; ?verbose lists the checks
 /readyz     whether it collects; ?verbose lists the checks
 /status     what keeps objects from being deleted; ?format=json for programs;
-            ?namespace=NAMESPACE and ?limit=N select the held deletions
+            ?namespace=NAMESPACE and ?limit=N select the held deletions; ?limit=N also the objects of a dry run
 /metrics    OpenMetrics where the scraper asks for it, else Prometheus text
 /debug/controllers/garbage-collector-controller/graph
             the ownership graph in DOT; ?uid=UID (up to 100 of them) for the part around these objects

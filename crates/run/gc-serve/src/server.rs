@@ -13,10 +13,12 @@ use std::time::{Duration, Instant};
 
 use gc_threads::{STACK_BYTES, lock};
 use rustls::ServerConnection;
+use serde_json::Value;
 
-use crate::access::{Access, Action, Viewer};
+use crate::access::{Access, Action, Credential, Viewer};
 use crate::answer::{Answer, EVENTS};
 use crate::certificate::Certificate;
+use crate::client_certificate;
 use crate::dispatch::answer;
 use crate::guard::Guard;
 use crate::pages::{PAGES_MAX, Pages};
@@ -221,11 +223,15 @@ impl Shared {
         if let Port::Secure(security) = &self.port {
             let config = security.certificate.server_config(start);
             let mut tls = ServerConnection::new(config).map_err(io::Error::other)?;
-            self.serve_request(id, stream, &mut rustls::Stream::new(&mut tls, &mut socket))?;
+            while tls.is_handshaking() {
+                tls.complete_io(&mut socket)?;
+            }
+            let user = tls.peer_certificates().and_then(<[_]>::first).and_then(client_certificate::user_of);
+            self.serve_request(id, stream, user.as_ref(), &mut rustls::Stream::new(&mut tls, &mut socket))?;
             tls.send_close_notify();
             tls.write_tls(&mut socket)?;
         } else {
-            self.serve_request(id, stream, &mut socket)?;
+            self.serve_request(id, stream, None, &mut socket)?;
         }
         self.free_slot(id);
         stream.shutdown(Shutdown::Write)?;
@@ -234,7 +240,13 @@ impl Shared {
 
     /// Reads a request, and sends a page or a stream of server-sent events. Before each event, the connection waits for
     /// one of the [`PAGES_MAX`] slots and is authorized again. Between events, the connection can be evicted.
-    fn serve_request(&self, id: u64, tcp: &TcpStream, stream: &mut (impl Read + Write)) -> io::Result<()> {
+    fn serve_request(
+        &self,
+        id: u64,
+        tcp: &TcpStream,
+        certified_user: Option<&Value>,
+        stream: &mut (impl Read + Write),
+    ) -> io::Result<()> {
         let request = match read_request(stream) {
             // Port scanners and connection pools connect without sending a request.
             Ok(request) if request.is_empty() => return Ok(()),
@@ -252,7 +264,7 @@ impl Shared {
         };
         let next = || {
             answer(&request, &self.pages, &is_trusted, &|action, authorization| {
-                self.admit(id, action, authorization)
+                self.admit(id, action, Credential::of(certified_user, authorization))
             })
         };
         let (start, first) = (Instant::now(), next());
@@ -268,7 +280,12 @@ impl Shared {
     }
 
     /// Waits for one of the [`PAGES_MAX`] slots for serving a page, takes it, and authorizes the request.
-    fn admit(&self, id: u64, action: Action<'_>, authorization: &[u8]) -> Result<Viewer<'_>, Answer> {
+    fn admit(
+        &self,
+        id: u64,
+        action: Action<'_>,
+        credential: Option<Credential>,
+    ) -> Result<Viewer<'_>, Answer> {
         let must_wait = |open: &mut Connections| {
             open.contains_key(&id) && PAGES_MAX <= open.values().filter(|it| it.has_slot).count()
         };
@@ -279,7 +296,7 @@ impl Shared {
             None => return Err(Answer::error(503, "there are too many connections")),
         }
         let Port::Secure(security) = &self.port else { return Ok(Viewer::Unrestricted) };
-        security.access.check(authorization, action, Instant::now()).inspect_err(|_| self.free_slot(id))
+        security.access.check(credential, action, Instant::now()).inspect_err(|_| self.free_slot(id))
     }
 
     fn free_slot(&self, id: u64) {

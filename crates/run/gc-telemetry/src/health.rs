@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use gc_api::list_names;
@@ -15,7 +15,9 @@ use gc_threads::lock;
 
 use crate::account::{Account, WriteAccess};
 use crate::cascades::WouldHold;
+use crate::garbage::Garbage;
 use crate::problems::{Problem, Problems, current_time};
+use crate::safeguards::Safeguards;
 use crate::volumes::VolumeReports;
 
 /// After this time without a heartbeat, the event loop is considered stuck, and `/livez` and `/readyz` fail. The loop
@@ -32,6 +34,8 @@ pub struct Health {
     last_beat: Mutex<Instant>,
     state: Mutex<State>,
     would_hold: WouldHold,
+    garbage: Garbage,
+    safeguards: Arc<Safeguards>,
     volumes: Mutex<VolumeReports>,
     account: Mutex<Account>,
 }
@@ -41,6 +45,8 @@ pub struct Health {
 pub struct State {
     /// Why the daemon is not collecting garbage, or `None` if it is collecting.
     pub not_ready: Option<String>,
+    /// When garbage collection first started.
+    ready_since: Option<Instant>,
     /// Describes a shortage of threads or file descriptors that leaves some kinds unwatched. A shortage makes the
     /// daemon unready, because only the operator can fix it.
     pub shortage: Option<String>,
@@ -99,6 +105,8 @@ impl Health {
             last_beat: Mutex::new(now),
             state: Mutex::new(state),
             would_hold: WouldHold::default(),
+            garbage: Garbage::default(),
+            safeguards: Arc::default(),
             volumes: Mutex::default(),
             account: Mutex::default(),
         }
@@ -125,7 +133,13 @@ impl Health {
 
     /// Records that garbage collection has started or resumed.
     pub fn set_ready(&self) {
-        self.state().not_ready = None;
+        let mut state = self.state();
+        state.not_ready = None;
+        state.ready_since.get_or_insert_with(Instant::now);
+    }
+
+    pub(crate) fn ready_since(&self) -> Option<Instant> {
+        self.state().ready_since
     }
 
     /// Records why the daemon is not collecting garbage, such as `waiting for the first lists` or `stopping`.
@@ -146,6 +160,15 @@ impl Health {
     /// The cascades that a dry run would have held.
     pub fn would_hold(&self) -> &WouldHold {
         &self.would_hold
+    }
+
+    pub(crate) fn garbage(&self) -> &Garbage {
+        &self.garbage
+    }
+
+    /// The settings that protect data, and how they compare with the leader's.
+    pub fn safeguards(&self) -> &Arc<Safeguards> {
+        &self.safeguards
     }
 
     /// Records whether this instance waits to become the leader.

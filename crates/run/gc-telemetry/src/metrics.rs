@@ -7,7 +7,6 @@
 //! only object name in a label.
 
 mod clients;
-mod garbage;
 mod observed;
 mod page;
 mod process;
@@ -20,7 +19,7 @@ mod trash;
 mod ttl;
 
 use std::fmt;
-use std::sync::{Arc, MutexGuard};
+use std::sync::{Arc, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
 
 use gc_api::{Propagation, Request};
@@ -35,13 +34,12 @@ use prometheus_client::registry::Registry;
 
 use crate::account::Account;
 use crate::deletion_log::DeletionLog;
-use crate::health::Health;
 use crate::lag::WatchLag;
 use crate::observed::ObservedDeletions;
 use crate::sources::Sources;
+use crate::verdict::{LOGGED_MAX, Verdict};
 use crate::volumes::VolumeReports;
 use clients::Clients;
-use garbage::Garbage;
 use observed::ObservedCollector;
 use process::ProcessCollector;
 use queues::QueueCollector;
@@ -93,8 +91,8 @@ pub struct Metrics {
     /// Set to 1 while the `--config` file is invalid, or has changes that need a restart.
     pub config_outdated: Gauge,
     dry_run_holds: Counter,
-    garbage: Garbage,
-    health: Arc<Health>,
+    last_verdict: OnceLock<Verdict>,
+    sources: Sources,
 }
 
 impl Metrics {
@@ -144,12 +142,10 @@ impl Metrics {
         let build = register(&mut registry, "gc_build_info", help, Family::default());
         let help = "1 if the file of --config is invalid or has changes that need a restart, else 0";
         let config_outdated = register(&mut registry, "gc_config_outdated", help, Gauge::default());
-        let (observed, health) = (Arc::<ObservedDeletions>::default(), Arc::clone(&sources.health));
+        let observed = Arc::<ObservedDeletions>::default();
         registry.register_collector(Box::new(ObservedCollector(Arc::clone(&observed))));
         registry.register_collector(Box::new(QueueCollector(sources.clone())));
-        let garbage = Garbage::new(Arc::clone(&sources.state));
-        registry.register_collector(Box::new(StateCollector(sources)));
-        registry.register_collector(Box::new(garbage.clone()));
+        registry.register_collector(Box::new(StateCollector(sources.clone())));
         registry.register_collector(Box::new(ProcessCollector::starting_now()));
         Metrics {
             watch_lag,
@@ -174,8 +170,8 @@ impl Metrics {
             dry_run_writes,
             config_outdated,
             dry_run_holds,
-            garbage,
-            health,
+            last_verdict: OnceLock::new(),
+            sources,
         }
     }
 
@@ -215,12 +211,12 @@ impl Metrics {
 
     /// Locks what the pages and the metrics say about gc-daemon's account.
     pub fn account(&self) -> MutexGuard<'_, Account> {
-        self.health.account()
+        self.sources.health.account()
     }
 
     /// Locks what `/status` says about the volumes of the trash.
     pub fn volume_reports(&self) -> MutexGuard<'_, VolumeReports> {
-        self.health.volumes()
+        self.sources.health.volumes()
     }
 
     /// Like [`Metrics::measure`], for a request that has waited for the rate limit since `began`.
@@ -251,15 +247,26 @@ impl Metrics {
     /// Counts a cascade that exceeds `--cascade-limit`, if this is a dry run. A gauge would not do: the built-in garbage
     /// collector can finish the cascade between two scrapes.
     pub fn count_hold(&self) {
-        if self.health.is_dry_run() {
+        if self.sources.health.is_dry_run() {
             self.dry_run_holds.inc();
         }
     }
 
-    /// Counts an object that a dry run would have deleted, for as long as it stays garbage. The caller must not hold the
-    /// lock of the state.
+    /// Remembers an object that a dry run would have deleted. The caller must not hold the lock of the state.
     pub fn count_garbage(&self, uid: &Uid) {
-        self.garbage.add(uid);
+        self.sources.health.garbage().add(&self.sources.state, uid, Instant::now());
+    }
+
+    /// Takes the last verdict, if this is a dry run. Call this before the shutdown ends the watches and empties the queues.
+    pub fn end_dry_run(&self) {
+        if let Some(verdict) = Verdict::new(&self.sources, LOGGED_MAX, Instant::now()) {
+            self.last_verdict.get_or_init(|| verdict);
+        }
+    }
+
+    /// The verdict that [`Metrics::end_dry_run`] has taken.
+    pub fn last_verdict(&self) -> Option<&Verdict> {
+        self.last_verdict.get()
     }
 
     /// Records whether this instance holds the Lease named `lease`.

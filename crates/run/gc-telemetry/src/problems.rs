@@ -12,7 +12,7 @@ use serde::Serialize;
 pub(crate) const NAMED_MAX: usize = 100;
 
 /// One section of the page: the total number of problems, and up to `NAMED_MAX` of them.
-#[derive(Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct Problems {
     pub count: usize,
     /// How many of them concern the namespace of a [`HoldFilter`], if it has one.

@@ -15,7 +15,9 @@ use crate::account::WriteAccess;
 use crate::cascades;
 pub use crate::problems::HoldFilter;
 use crate::problems::{NAMED_MAX, Problem, Problems};
+use crate::safeguards::Comparison;
 use crate::sources::Sources;
+use crate::verdict::Verdict;
 use crate::volumes::TrashStatus;
 
 /// The content of `/status`.
@@ -27,8 +29,13 @@ pub struct Status {
     not_ready: String,
     /// Who the leader is; `None` without leader election.
     leader: Option<String>,
+    /// `None` unless another instance leads.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    settings: Option<Comparison>,
     /// Whether this is a dry run. If so, waiting owners and held cascades are what would happen without `--dry-run`.
     dry_run: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    verdict: Option<Verdict>,
     #[serde(skip_serializing_if = "Option::is_none")]
     write_access: Option<WriteAccess>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -71,7 +78,7 @@ impl Status {
         Status::filtered(sources, lease, &HoldFilter::default())
     }
 
-    /// Like [`Status::new`], but lists the held deletions that `holds` selects.
+    /// Like [`Status::new`], but lists the held deletions that `holds` selects. Its limit applies to the verdict too.
     pub fn filtered(sources: &Sources, lease: Option<&Coordinate>, holds: &HoldFilter<'_>) -> Status {
         let health = sources.health.status(Instant::now());
         let queues = sources.queues().into_iter().map(|(name, queue)| QueueStatus {
@@ -86,6 +93,7 @@ impl Status {
         let account = sources.health.account().clone();
         let large_cascades = large_cascades(sources);
         let failures = sources.failures.problems();
+        let verdict = Verdict::new(sources, holds.limit.unwrap_or(NAMED_MAX), Instant::now());
         let state = lock(&sources.state);
         let graph = state.graph();
         let failing = failures.into_iter().filter_map(|(uid, problem)| {
@@ -118,7 +126,9 @@ impl Status {
             queues: queues.collect(),
             not_ready: health.not_ready,
             leader: health.leader,
+            settings: sources.health.safeguards().comparison(),
             dry_run,
+            verdict,
             write_access: account.write_access,
             certificate_expiry: account.certificate_expiry.map(|time| time.to_string()),
             has_cascade_limit: state.has_cascade_limit(),
@@ -148,6 +158,9 @@ impl fmt::Display for Status {
             writeln!(f, "expiry of the client certificate: {expiry}")?;
         }
         self.leader.iter().try_for_each(|leader| writeln!(f, "leader: {}", printable(leader)))?;
+        if let Some(settings) = &self.settings {
+            writeln!(f, "settings: {}", printable(&settings.to_string()))?;
+        }
         if let Some(trash) = self.trash.as_ref().filter(|trash| !trash.volumes_not_kept.is_empty()) {
             writeln!(f, "{}", printable(&trash.volumes_not_kept))?;
         }
@@ -174,6 +187,10 @@ impl fmt::Display for Status {
         } else {
             ("orphaned owners that wait", "deletions that are held")
         };
+        if let Some(verdict) = &self.verdict {
+            writeln!(f)?;
+            verdict.lines().iter().try_for_each(|line| writeln!(f, "{}", printable(line)))?;
+        }
         for (title, problems) in [
             ("kinds that cannot be listed or watched", &self.failing_kinds),
             ("kinds that are not served", &self.unserved_kinds),

@@ -275,7 +275,11 @@ impl Loop<'_> {
     /// Handles gaining or losing leadership. A new leader queues all unfinished work from the graph, as after a restart
     /// (S6).
     fn leadership_changed(&mut self) {
-        self.is_leader = self.context.leadership.is_leader();
+        let was_leader = std::mem::replace(&mut self.is_leader, self.context.leadership.is_leader());
+        if was_leader && !self.is_leader {
+            let cause = self.context.leadership.cause_of_loss();
+            warn!("this instance no longer leads, and deletes nothing until it is elected again: {cause}");
+        }
         self.report_leader();
         self.report_role();
         if self.is_leader {
@@ -374,6 +378,7 @@ impl Loop<'_> {
 
     /// Stops all threads (R6).
     fn stop(self, threads: [JoinHandle<()>; 2]) {
+        self.context.metrics.end_dry_run();
         self.health.set_not_ready("stopping");
         self.shared.stop();
         let (other_workers, mut others) = self.controllers.stop();

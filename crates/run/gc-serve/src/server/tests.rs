@@ -13,7 +13,7 @@ use rustls::{ClientConfig, ClientConnection, RootCertStore, ServerConfig};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::certificate::Files;
+use crate::certificate::{Files, TlsSettings};
 use crate::socket::HEAD_TIMEOUT;
 
 pub(crate) fn pages() -> Pages {
@@ -51,7 +51,7 @@ fn start(pages: Pages) -> Server {
 /// Starts a secure port whose API server is unreachable.
 fn start_secure() -> Server {
     let access = Access::new(&Config::plain("http://127.0.0.1:1"), &Options::default()).unwrap();
-    let security = Security { certificate: Certificate::new(None).unwrap(), access };
+    let security = Security { certificate: Certificate::new(None, TlsSettings::default()).unwrap(), access };
     Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages(), Port::Secure(Box::new(security))).unwrap()
 }
 
@@ -220,7 +220,7 @@ fn r2_index_page_lists_all_pages() {
     expect![[r#"
         HTTP/1.1 200 OK
         Content-Type: text/plain; charset=utf-8
-        Content-Length: 1793
+        Content-Length: 1833
         X-Content-Type-Options: nosniff
         Content-Security-Policy: default-src 'none'
         Cache-Control: no-cache, private
@@ -233,7 +233,7 @@ fn r2_index_page_lists_all_pages() {
         /livez      whether the process lives; ?verbose lists the checks
         /readyz     whether it collects; ?verbose lists the checks
         /status     what keeps objects from being deleted; ?format=json for programs;
-                    ?namespace=NAMESPACE and ?limit=N select the held deletions
+                    ?namespace=NAMESPACE and ?limit=N select the held deletions; ?limit=N also the objects of a dry run
         /metrics    OpenMetrics where the scraper asks for it, else Prometheus text
         /debug/controllers/garbage-collector-controller/graph
                     the ownership graph in DOT; ?uid=UID (up to 100 of them) for the part around these objects
@@ -602,7 +602,7 @@ fn r13_api_server_decides_who_reads_a_page() {
         };
         front.with(|server| server.faults = answers.iter().map(rule).collect());
         let now = start + Duration::from_secs(after_s);
-        match access.check(authorization.as_bytes(), Action::get("/metrics"), now) {
+        match access.check(Credential::of(None, authorization.as_bytes()), Action::get("/metrics"), now) {
             Ok(_) => "allowed\n".to_owned(),
             Err(Answer { code, body, .. }) => format!("{code} {body}"),
         }
@@ -669,12 +669,12 @@ fn r13_replaced_certificate_is_used() {
     let files = Files { certificate: file("crt"), key: file("key") };
     std::fs::write(&files.certificate, &old.0).unwrap();
     std::fs::write(&files.key, &old.1).unwrap();
-    let certificate = Certificate::new(Some(files.clone())).unwrap();
+    let certificate = Certificate::new(Some(files.clone()), TlsSettings::default()).unwrap();
     let later = |seconds| certificate.server_config(Instant::now() + Duration::from_secs(seconds));
     // The new key does not match the old certificate, so the previous pair stays in use.
     std::fs::write(&files.key, &new.1).unwrap();
     assert!(is_trusted(later(20), &old.0));
-    let error = Certificate::new(Some(files.clone())).err().unwrap().to_string();
+    let error = Certificate::new(Some(files.clone()), TlsSettings::default()).err().unwrap().to_string();
     assert!(error.ends_with("; use the key of the certificate in --tls-cert-file"), "{error}");
     std::fs::write(&files.certificate, &new.0).unwrap();
     assert!(is_trusted(later(40), &new.0) && !is_trusted(later(40), &old.0));

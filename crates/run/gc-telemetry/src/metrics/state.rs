@@ -9,6 +9,7 @@ use prometheus_client::encoding::DescriptorEncoder;
 use super::page::Page;
 use crate::account::WriteAccess;
 use crate::cascades::LARGE;
+use crate::garbage::Fate;
 use crate::sources::Sources;
 
 /// Reads the current values at each scrape.
@@ -38,7 +39,16 @@ impl Collector for StateCollector {
         let help = "1 if the account may not delete or patch pods, except with --dry-run, else 0";
         let is_denied = matches!(self.0.health.account().write_access, Some(WriteAccess::Denied(_)));
         page.gauge("gc_permissions_missing", help, usize::from(is_denied && !self.0.health.is_dry_run()))?;
-        page.gauge("gc_dry_run", "1 with --dry-run, else 0", usize::from(self.0.health.is_dry_run()))
+        let help = "Settings that protect data, and that differ between this standby and the leader";
+        page.gauge("gc_settings_differing", help, self.0.health.safeguards().differences_len())?;
+        page.gauge("gc_dry_run", "1 with --dry-run, else 0", usize::from(self.0.health.is_dry_run()))?;
+        let help = "Objects that --dry-run would have deleted, and that nobody else has deleted yet";
+        let left = self.0.health.garbage().fates(&self.0.state).left;
+        page.gauge(
+            "gc_dry_run_garbage_objects",
+            help,
+            left.iter().filter(|it| it.fate == Fate::Stays).count(),
+        )
     }
 }
 

@@ -31,8 +31,7 @@ pub fn replay(world: &mut World<'_>) -> Result<()> {
     }
     // Nothing was held, so the claims are gone. gc-daemon counts a deletion a second after it has seen it.
     wait_for_metric(&site.daemon, "gc_observed_deletions_total", "type=\"persistentvolumeclaims\"", 6)?;
-    let expected = ["GcDaemonWouldHaveHeld", "GcDaemonDataDeleted"];
-    alerts::check(&before, &site.daemon.page("/metrics")?, 1, &expected)?;
+    alerts::check(&before, &site.daemon.page("/metrics")?, 1, &["GcDaemonDataDeleted"])?;
     let rows =
         ["database.db.example/orders   3", "database.db.example/users    3", "3 persistentvolumeclaims"];
     let listed = site.gc(&format!("held {daemon}"), 2, &["would have held", rows[0], rows[1], rows[2]])?;

@@ -98,7 +98,7 @@ fn prune_namespace(api: &Api, daemon: &Collector) -> Result<()> {
          namespace/shop"
     );
     wait_for_line(daemon, &["INFO", &line])?;
-    alerts::check(&before, &daemon.page("/metrics")?, 1, &["GcDaemonNamespaceDeleted", "GcDaemonDataDeleted"])
+    alerts::check(&before, &daemon.page("/metrics")?, 1, &["GcDaemonDataDeleted"])
 }
 
 fn drop_definition(api: &Api, daemon: &Collector, is_observer: bool) -> Result<()> {
@@ -110,13 +110,11 @@ fn drop_definition(api: &Api, daemon: &Collector, is_observer: bool) -> Result<(
                 objects along so far: 20 configmaps, 2 databases.db.example; to list them, run: kubectl gc deleted \
                 --because customresourcedefinition/databases.db.example";
     wait_for_line(daemon, &["INFO", line])?;
-    let mut expected = vec!["GcDaemonDefinitionDeleted"];
     if is_observer {
         wait_for_line(daemon, &["WARN", "would have held"])?;
         wait_for_metric(daemon, "gc_held_cascades", "", 0)?;
         let holds = daemon.metric("gc_dry_run_held_cascades_total", "")?;
         ensure(0.0 < holds, || "the metric does not count what would have been held".into())?;
-        expected.push("GcDaemonWouldHaveHeld");
     }
-    alerts::check(&before, &daemon.page("/metrics")?, 1, &expected)
+    alerts::check(&before, &daemon.page("/metrics")?, 1, &["GcDaemonLargeDeletion"])
 }

@@ -35,7 +35,7 @@ pub fn refused_deletes_and_standby(world: &mut World<'_>) -> Result<()> {
     world.wait_for_instance_page(&daemon, "/status", &format!("({}) since ", child.uid))?;
     wait_until_positive(world, &daemon, "gc_failing_objects")?;
     world.wait_for_instance_page(&daemon, "/metrics", "verb=\"DELETE\",code=\"422\"")?;
-    alerts::check_one(&before, &daemon.page("/metrics")?, 16, "GcDaemonObjectsFail")?;
+    alerts::check_one(&before, &daemon.page("/metrics")?, 16, "GcDaemonDegraded")?;
 
     // A webhook that never answers makes the requests time out.
     let address = net::serve("webhook", |mut client| io::copy(&mut client, &mut io::sink()).map(drop))?;

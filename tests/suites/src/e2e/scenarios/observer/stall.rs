@@ -52,7 +52,7 @@ pub fn is_reported(world: &mut World<'_>) -> Result<()> {
 
     stall.end().doing(|| "cannot pass the events on".into())?;
     wait_for_metric(&daemon, "gc_watch_cache_stalled", "", 0)?;
-    alerts::check_one(&before, &after, 6, "GcDaemonWatchCacheStalled")
+    alerts::check_one(&before, &after, 11, "GcDaemonDegraded")
 }
 
 type Connection = Arc<Mutex<TcpStream>>;
