@@ -4,13 +4,14 @@
 //! This rule applies within the highest priority that has a ready item. A flow has a [`Lane`] for each priority, but
 //! only one rate limiter and one count of workers.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
 
 use crate::lane::Lane;
 use crate::priorities::{self, Priorities};
 use crate::rate_limiter::RateLimiter;
+use crate::turns::Turns;
 
 /// The flow of items that are added without a flow key.
 pub(crate) const DEFAULT: u64 = 0;
@@ -29,7 +30,7 @@ pub(crate) struct Flows {
     free: Vec<u32>,
     by_key: HashMap<u64, u32>,
     /// The flows with ready items of the default priority, in round-robin order.
-    turns: VecDeque<u32>,
+    turns: Turns,
     /// `None` while all items have the default priority.
     priorities: Option<Box<Priorities>>,
     /// Lets a [`Lane`] find a ready item without a search.
@@ -57,8 +58,6 @@ pub(crate) struct Turn {
     pub(crate) slot: u32,
     pub(crate) priority: i32,
     flow: u32,
-    /// The place of `flow` in the round-robin order of `priority`.
-    index: usize,
 }
 
 impl Flows {
@@ -151,7 +150,7 @@ impl Flows {
     pub(crate) fn push(&mut self, flow: u32, slot: u32) {
         self.change(self.priority(slot), flow, move |lane, turns, positions| {
             if lane.is_empty() {
-                turns.push_back(flow);
+                lane.place = turns.push_back(flow);
             }
             lane.push(slot, positions);
         });
@@ -167,7 +166,7 @@ impl Flows {
         self.change(self.priority(slot), flow, |lane, turns, positions| {
             remove(lane, slot, positions);
             if lane.is_empty() {
-                turns.retain(|other| *other != flow);
+                turns.remove(lane.place);
             }
         });
         self.len -= 1;
@@ -179,7 +178,7 @@ impl Flows {
         &mut self,
         priority: i32,
         flow: u32,
-        change: impl FnOnce(&mut Lane, &mut VecDeque<u32>, &mut Vec<u32>),
+        change: impl FnOnce(&mut Lane, &mut Turns, &mut Vec<u32>),
     ) {
         let positions = &mut self.positions;
         match &mut self.priorities {
@@ -197,25 +196,24 @@ impl Flows {
             && let Some((priority, turns)) = others.highest()
             && (priority > priorities::DEFAULT || self.turns.is_empty())
         {
-            let (index, flow) = self.least_busy(turns)?;
-            return Some(Turn { slot: others.lane(priority, flow)?.front()?, priority, flow, index });
+            let flow = self.least_busy(turns)?;
+            return Some(Turn { slot: others.lane(priority, flow)?.front()?, priority, flow });
         }
-        let (index, flow) =
-            if self.turns.len() == 1 { (0, self.turns[0]) } else { self.least_busy(&self.turns)? };
+        let flow = self.turns.only().or_else(|| self.least_busy(&self.turns))?;
         let slot = self.flows[flow as usize].ready.front()?;
-        Some(Turn { slot, priority: priorities::DEFAULT, flow, index })
+        Some(Turn { slot, priority: priorities::DEFAULT, flow })
     }
 
-    /// The first of the flows that occupy the fewest workers, after its index in `turns`.
+    /// The first of the flows that occupy the fewest workers.
     ///
     /// Plain round-robin order would be unfair, because a flow with slow items would soon occupy all workers.
-    fn least_busy(&self, turns: &VecDeque<u32>) -> Option<(usize, u32)> {
+    fn least_busy(&self, turns: &Turns) -> Option<u32> {
         let mut best = None;
         let mut fewest = u32::MAX;
-        for (index, &flow) in turns.iter().take(FLOWS_COMPARED_MAX).enumerate() {
+        for flow in turns.iter().take(FLOWS_COMPARED_MAX) {
             let processing = self.flows[flow as usize].processing;
             if processing < fewest {
-                best = Some((index, flow));
+                best = Some(flow);
                 fewest = processing;
             }
             if processing == 0 {
@@ -227,7 +225,7 @@ impl Flows {
 
     /// The lanes that have ready items, with their priorities.
     fn lanes(&self) -> impl Iterator<Item = (i32, &Lane)> {
-        let default = self.turns.iter().map(|flow| (priorities::DEFAULT, &self.flows[*flow as usize].ready));
+        let default = self.turns.iter().map(|flow| (priorities::DEFAULT, &self.flows[flow as usize].ready));
         default.chain(self.priorities.iter().flat_map(|others| others.lanes()))
     }
 
@@ -248,18 +246,14 @@ impl Flows {
     /// the round-robin order.
     #[inline]
     pub(crate) fn start(&mut self, turn: Turn) {
-        let Turn { slot, priority, flow, index } = turn;
+        let Turn { slot, priority, flow } = turn;
         self.flows[flow as usize].processing += 1;
         self.change(priority, flow, move |lane, turns, _| {
             lane.pop_front();
-            // If only one flow has ready items, avoid `VecDeque::remove`, the slowest step of this function.
-            match (turns.len(), lane.is_empty()) {
-                (1, true) => turns.clear(),
-                (1, false) => {}
-                (_, is_empty) => {
-                    turns.remove(index);
-                    turns.extend((!is_empty).then_some(flow));
-                }
+            if lane.is_empty() {
+                turns.remove(lane.place);
+            } else {
+                turns.move_to_back(lane.place);
             }
         });
         if priority != priorities::DEFAULT {
@@ -290,7 +284,7 @@ impl Flows {
             }
         }
         let mut lanes = others.into_lanes();
-        for flow in std::mem::take(&mut self.turns) {
+        for flow in std::mem::take(&mut self.turns).iter() {
             lanes.push((flow, std::mem::take(&mut self.flows[flow as usize].ready)));
         }
         // The remaining lanes are empty, but can still hold memory.

@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use crate::turns::Place;
+
 /// Takes the place of a removed item. No item has this slot.
 const GAP: u32 = u32::MAX;
 
@@ -15,6 +17,8 @@ pub(crate) struct Lane {
     /// How many elements were removed from the front of `slots`. The count wraps around on overflow.
     popped: u32,
     gaps: u32,
+    /// The place of the lane's flow in the round-robin order. Valid while the lane is not empty.
+    pub(crate) place: Place,
 }
 
 impl Lane {
@@ -72,7 +76,8 @@ impl Lane {
         self.trim();
         // While higher priorities occupy all workers, no gap reaches the front, so gaps would add up without a limit.
         if self.gaps as usize > self.len() {
-            for slot in std::mem::take(self).into_slots() {
+            let empty = Lane { place: self.place, ..Lane::default() };
+            for slot in std::mem::replace(self, empty).into_slots() {
                 self.push(slot, positions);
             }
         }

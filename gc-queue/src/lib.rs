@@ -282,6 +282,7 @@ mod rate_limiter;
 mod remembered;
 mod time;
 mod timers;
+mod turns;
 mod work_queue;
 
 pub use add_options::{AddOptions, Delay};

@@ -1,10 +1,11 @@
 //! The data that only priorities other than 0 need. A queue allocates it when it gets the first such item.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
 
 use crate::lane::Lane;
+use crate::turns::Turns;
 
 /// The priority of items that are added without one.
 pub(crate) const DEFAULT: i32 = 0;
@@ -14,7 +15,7 @@ pub(crate) struct Priorities {
     /// The priority of each slot that is pending or delayed. Any other slot has [`DEFAULT`], or is beyond the end.
     by_slot: Vec<i32>,
     /// For each priority with ready items, the flows of these items in round-robin order.
-    turns: BTreeMap<i32, VecDeque<u32>>,
+    turns: BTreeMap<i32, Turns>,
     /// The ready items by priority and flow. No lane is empty.
     lanes: HashMap<(i32, u32), Lane>,
 }
@@ -37,7 +38,7 @@ impl Priorities {
     }
 
     /// The highest priority with ready items, and its flows.
-    pub(crate) fn highest(&self) -> Option<(i32, &VecDeque<u32>)> {
+    pub(crate) fn highest(&self) -> Option<(i32, &Turns)> {
         self.turns.last_key_value().map(|(priority, turns)| (*priority, turns))
     }
 
@@ -52,12 +53,7 @@ impl Priorities {
 
     /// Calls `change` with a lane and the round-robin order of its priority. Both exist only while they are not empty.
     #[inline(never)]
-    pub(crate) fn change(
-        &mut self,
-        priority: i32,
-        flow: u32,
-        change: impl FnOnce(&mut Lane, &mut VecDeque<u32>),
-    ) {
+    pub(crate) fn change(&mut self, priority: i32, flow: u32, change: impl FnOnce(&mut Lane, &mut Turns)) {
         let lane = self.lanes.entry((priority, flow)).or_default();
         let turns = self.turns.entry(priority).or_default();
         change(lane, turns);
@@ -73,7 +69,7 @@ impl Priorities {
     pub(crate) fn into_lanes(mut self) -> Vec<(u32, Lane)> {
         let mut lanes = Vec::new();
         for (priority, turns) in self.turns {
-            for flow in turns {
+            for flow in turns.iter() {
                 lanes.push((flow, self.lanes.remove(&(priority, flow)).unwrap_or_default()));
             }
         }
