@@ -10,7 +10,9 @@ use hashbrown::HashMap;
 
 use crate::lane::Lane;
 use crate::priorities::{self, Priorities};
-use crate::rate_limiter::RateLimiter;
+use crate::rate_limiter::{RateLimiter, Scope};
+use crate::spent_limiters::SpentLimiters;
+use crate::time::Nanos;
 use crate::turns::Turns;
 
 /// The flow of items that are added without a flow key.
@@ -38,6 +40,7 @@ pub(crate) struct Flows {
     len: usize,
     /// The rate limiter that each new flow copies, so that the failures of one flow do not delay the retries of others.
     rate_limiter: RateLimiter,
+    spent_limiters: SpentLimiters,
 }
 
 #[derive(Debug)]
@@ -63,7 +66,8 @@ pub(crate) struct Turn {
 impl Flows {
     pub(crate) fn new(rate_limiter: RateLimiter) -> Flows {
         let mut flows = Flows { rate_limiter, ..Flows::default() };
-        flows.flows.push(flows.new_flow(DEFAULT));
+        let default = flows.new_flow(DEFAULT);
+        flows.flows.push(default);
         flows
     }
 
@@ -83,16 +87,19 @@ impl Flows {
     /// Decrements the flow's item count, and removes the flow when the count reaches zero. Does nothing for the default
     /// flow.
     #[inline]
-    pub(crate) fn leave(&mut self, flow: u32) {
+    pub(crate) fn leave(&mut self, now: Nanos, flow: u32) {
         if flow != 0 {
-            self.leave_counted(flow);
+            self.leave_counted(now, flow);
         }
     }
 
-    fn leave_counted(&mut self, flow: u32) {
+    fn leave_counted(&mut self, now: Nanos, flow: u32) {
         let left = &mut self.flows[flow as usize];
         left.items -= 1;
         if left.items == 0 {
+            if self.rate_limiter.scope == Scope::Flow {
+                self.spent_limiters.put(now, left.key, &left.rate_limiter);
+            }
             left.ready = Lane::default();
             self.by_key.remove(&left.key);
             self.free.push(flow);
@@ -113,7 +120,13 @@ impl Flows {
         self.flows[flow as usize].key
     }
 
+    /// Whether all flows use the rate limiter of the default flow.
+    pub(crate) fn shares_rate_limiter(&self) -> bool {
+        self.rate_limiter.scope == Scope::Queue
+    }
+
     pub(crate) fn rate_limiter(&mut self, flow: u32) -> &mut RateLimiter {
+        let flow = if self.shares_rate_limiter() { 0 } else { flow };
         &mut self.flows[flow as usize].rate_limiter
     }
 
@@ -317,8 +330,8 @@ impl Flows {
         index
     }
 
-    fn new_flow(&self, key: u64) -> Flow {
-        let rate_limiter = self.rate_limiter.clone();
+    fn new_flow(&mut self, key: u64) -> Flow {
+        let rate_limiter = self.spent_limiters.take(key).unwrap_or_else(|| self.rate_limiter.clone());
         Flow { key, ready: Lane::default(), items: 0, processing: 0, rate_limiter }
     }
 }
@@ -387,11 +400,11 @@ mod tests {
         let mut flows = Flows::new(RateLimiter::default());
         for key in 1..1_000 {
             let flow = flows.join(key);
-            flows.leave(flow);
+            flows.leave(0, flow);
         }
         assert_eq!((flows.flows.len(), flows.free.len(), flows.by_key.capacity()), (1, 0, 0));
         let many: Vec<u32> = (1..1_000).map(|key| flows.join(key)).collect();
-        many.into_iter().for_each(|flow| flows.leave(flow));
+        many.into_iter().for_each(|flow| flows.leave(0, flow));
         assert_eq!((flows.flows.len(), flows.free.len(), flows.by_key.capacity()), (1, 0, 0));
         assert!(flows.flows.capacity() <= FLOWS_KEPT);
     }

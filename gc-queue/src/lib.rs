@@ -18,6 +18,19 @@
 //! assert!(queue.is_empty());
 //! ```
 //!
+//! # What most programs need
+//!
+//! | To | In a thread | In an async task |
+//! |---|---|---|
+//! | add an item | [`Queue::add`], [`Queue::add_after`], [`Queue::add_to_flow`] | the same |
+//! | wait for an item | [`Queue::get`] | [`Queue::get_async`] |
+//! | end its processing | [`Guard::finish_ok`], [`Guard::retry`] | the same |
+//! | shut down gracefully | [`Queue::shut_down_with_drain_timeout`] | [`Queue::shut_down_with_drain_async`] |
+//! | let a test wait for the workers | [`Queue::wait_until_idle`] | [`Queue::wait_until_idle_async`] |
+//! | export metrics | [`Queue::metrics`] | the same |
+//!
+//! The README has a complete controller with kube-rs.
+//!
 //! # The contract
 //!
 //! - Items are handed out first in, first out, without duplicates. Items can belong to [flows](#flows), which take
@@ -27,11 +40,13 @@
 //!   again after it is done.
 //! - An item is in the queue at most once, with the earliest due time that was requested. An immediate add cancels a
 //!   delay. Only [`reschedule_after`](Queue::reschedule_after) can postpone an item.
-//! - After [`shut_down`](Queue::shut_down), adds are ignored, ready items are still handed out, and delayed items are
-//!   dropped.
+//! - A [`Guard`] that is dropped without an ending retries its item.
+//! - After [`shut_down`](Queue::shut_down), ready items are still handed out, and so are items that were added again
+//!   while being processed. Delayed items, and later retries and adds, are dropped.
 //!
-//! If an item is added after it was handed out, it is handed out again, unless the queue is shut down or
-//! [`retain`](Queue::retain) drops the item. Do not rely on the exact number of times that an item is handed out.
+//! **Each add or retry is followed by a processing that begins after it,** or is counted in
+//! [`Snapshot::dropped_total`]. Only a shutdown and [`retain`](Queue::retain) drop work. Do not rely on the exact number
+//! of times that an item is handed out.
 //!
 //! # Which method to use
 //!
@@ -40,10 +55,11 @@
 //! | end after a success | [`Guard::finish_ok`] | reset | no |
 //! | end after a success, and repeat the work | [`Guard::finish_ok_and_requeue_after`] | reset | after the given delay |
 //! | wait for something else | [`Guard::requeue_after`] | kept | after the given delay |
-//! | retry a failure | [`Guard::retry`] | increased | when the rate limiter allows it |
+//! | retry a failure | [`Guard::retry`], or drop the guard | increased | when the rate limiter allows it |
 //! | retry with a shorter back-off | [`Guard::retry_capped`] | increased | the same, with a cap on the back-off |
 //! | retry at a time that you choose, *without the rate limiter* | [`Guard::retry_without_limit`] | increased | once, after the given delay |
-//! | give up | [`Guard::finish_ok`], or drop the guard to keep the count | | no |
+//! | give up | [`Queue::forget`], and then drop the guard | reset | no |
+//! | give up until the next add | [`Guard::finish_without_retry`] | kept | no |
 //! | know whether a worker would get an item now | [`Queue::is_empty`] and [`Queue::len`], which count only ready items | | |
 //! | know whether any work is left | [`Queue::items_len`], which also counts delayed items and those in progress | | |
 //!
@@ -110,21 +126,25 @@
 //! for (item, tenant) in [("a1", 1), ("a2", 1), ("a3", 1), ("b1", 2)] {
 //!     queue.add_to_flow(item, tenant);
 //! }
-//! let order: Vec<&str> = std::iter::from_fn(|| queue.try_get().map(|guard| *guard)).collect();
+//! let mut order = Vec::new();
+//! while let Some(guard) = queue.try_get() {
+//!     order.push(*guard);
+//!     guard.finish_ok();
+//! }
 //! assert_eq!(order, ["a1", "b1", "a2", "a3"]);
 //! ```
 //!
 //! The flow with the fewest items in progress goes first. So a tenant with slow items gets no further worker while a
 //! tenant that occupies fewer workers has a ready item.
 //!
-//! Each flow has its own copy of the rate limiter, so the failures of one tenant do not delay the retries of others. A
-//! token bucket therefore limits the retries of each flow, not of all flows together. A flow other than 0 is
-//! forgotten when it has no items, so its next item finds a full bucket.
+//! Each flow has its own token bucket, so the failures of one tenant do not delay the retries of others. The bucket
+//! lasts until it has refilled, even if its flow is empty. [`RateLimiter::shared_by_flows`] makes one bucket limit all
+//! flows together, and [`RateLimiter::client_go`] is the default limiter with that setting.
 //!
 //! # Priorities
 //!
-//! [`Queue::add_with`] takes a priority, which is any `i32`. Higher priorities go first, and the other methods add with
-//! priority 0.
+//! [`Queue::add_with`] takes a priority, which is any `i32`. Higher priorities go first. [`Queue::add`] has
+//! the priority 0.
 //!
 //! ```
 //! use gc_queue::{AddOptions, Queue};
@@ -135,7 +155,11 @@
 //!     queue.add_with(item, resync);
 //! }
 //! queue.add("c"); // It has changed, so it goes first.
-//! let order: Vec<&str> = std::iter::from_fn(|| queue.try_get().map(|guard| *guard)).collect();
+//! let mut order = Vec::new();
+//! while let Some(guard) = queue.try_get() {
+//!     order.push(*guard);
+//!     guard.finish_ok();
+//! }
 //! assert_eq!(order, ["c", "a", "b"]);
 //! ```
 //!
@@ -144,10 +168,13 @@
 //! - A priority does not shorten a delay, and does not interrupt a worker.
 //! - An add during the processing of an item has its own priority. A [`Guard`] adds the item again with the priority
 //!   that it was handed out with, unless you call [`Guard::set_priority`].
+//! - A delayed add without a priority, such as [`Queue::add_after`], keeps the priority of an item that is in the queue
+//!   or in progress.
 //! - Flows share the workers within one priority. A flow has one rate limiter and one count of workers for all its
 //!   priorities.
 //! - **Priorities are strict.** While a higher priority has ready items, lower ones get no worker, whatever their flow.
-//!   [`Snapshot::longest_wait_seconds`] and [`Queue::len_by_priority`] show this.
+//!   So if a tenant can cause any number of adds, such as changes of its objects, give those no higher priority than the
+//!   work of other tenants. [`Snapshot::longest_wait_seconds`] and [`Queue::len_by_priority`] show a priority that starves.
 //!
 //! The first three rules are those of controller-runtime's priority queue. Its order differs in one respect: there, an
 //! item can keep the place of an add that was delayed, or that came during its processing. Here, an item always gets
@@ -155,9 +182,8 @@
 //!
 //! # Threads
 //!
-//! A [`Queue`] is a handle that can be cloned, or borrowed by scoped threads. Dropping a [`Guard`] always ends the
-//! processing of its item. If the thread panics, the item is retried. [`Queue::get_owned`] returns a guard that can
-//! move into a spawned thread or an async task.
+//! A [`Queue`] is a handle that can be cloned, or borrowed by scoped threads. [`Queue::get_owned`] and
+//! [`Queue::get_async`] return a guard that can move into another thread or task. Threads and tasks can share one queue.
 //!
 //! ```
 //! use gc_queue::{Drain, Queue};
@@ -177,7 +203,7 @@
 //!     }
 //!     (1..=100).for_each(|number| queue.add(number));
 //!     let drain = queue.shut_down_with_drain_timeout(Duration::from_secs(10));
-//!     assert_eq!(drain, Drain::Complete);
+//!     assert!(matches!(drain, Drain::Complete { dropped: 0, .. }));
 //! });
 //! assert_eq!(sum.into_inner(), 5050);
 //! ```
@@ -264,15 +290,18 @@
 //!   `reschedule_after` cancels the delay. In client-go, each call takes a token, so a key that is added faster than
 //!   the rate accumulates hours of delay (controller-runtime#1594). As in client-go, each call counts as a requeue.
 //! - Draining also waits for ready items, not only for those that are being processed. Several threads can wait for the
-//!   same drain, and each can set a timeout.
+//!   same drain, and each can set a timeout. The result says how much work was dropped.
+//! - After a shutdown, `get` waits for an item that was added again while being processed. In client-go, it returns at
+//!   once if no item is ready.
 //! - The depth counts only ready items (see [`Snapshot::depth`]).
-//! - If a worker panics, its item is retried. In client-go, the item is only marked as done, provided that the worker
+//! - If a worker panics or returns early, its item is retried. In client-go, the item is only marked as done, provided that the worker
 //!   defers `Done`.
 //! - Requeue counts use bounded memory, even if the caller never forgets an item.
 #![forbid(unsafe_code)]
 
 mod add_options;
 mod custom_limiter;
+mod extensible;
 mod flows;
 mod lane;
 mod metrics;
@@ -280,6 +309,7 @@ mod priorities;
 mod queue;
 mod rate_limiter;
 mod remembered;
+mod spent_limiters;
 mod time;
 mod timers;
 mod turns;

@@ -31,6 +31,9 @@ pub struct Snapshot {
     pub adds_total: u64,
     /// Number of adds with a delay (`add_after`, `add_rate_limited`, `reschedule_after`), even if they change nothing.
     pub retries_total: u64,
+    /// Number of adds, retries and requeues that lead to no processing, because the queue was shut down or `retain` has
+    /// dropped their item. client-go has no such metric.
+    pub dropped_total: u64,
     /// How long items waited for a worker, in seconds, measured from when they were added or became due.
     pub queue_duration_seconds: Histogram,
     /// How long workers took to process items, in seconds.
@@ -70,12 +73,14 @@ impl Histogram {
         to_seconds(self.sum_ns)
     }
 
-    /// Adds `count` observations of the same duration. Public so that other components can report the same metrics.
+    /// Adds `count` observations of the same duration.
+    #[doc(hidden)]
     pub fn observe(&mut self, duration: Duration, count: u64) {
         self.add(to_nanos(duration), count);
     }
 
     /// Adds all observations of `other`.
+    #[doc(hidden)]
     pub fn merge(&mut self, other: &Histogram) {
         for (count, more) in self.counts.iter_mut().zip(other.counts) {
             *count += more;

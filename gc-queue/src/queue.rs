@@ -11,22 +11,30 @@
 //! A thread that changes the queue calls [`State::wake`] once before unlocking. `wake` chooses a sleeping getter if an
 //! item is ready, if the earliest due time is now sooner, or if items are delayed and there is no timekeeper. A getter
 //! that takes an item calls `wake` too. So each change wakes at most one thread, and that thread wakes the next one.
-//! While a follower is waking up, no other getter is woken for a ready item.
+//! While a follower is waking up, no other getter is woken for a ready item. The getters leave a queue that was shut
+//! down in the same way, one after the other. Async getters have their own rules, in [`tasks`].
 
+mod drain;
 mod guard;
+mod tasks;
+mod wakers;
 
 use std::borrow::{Borrow, Cow};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::Hash;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, TryLockError};
+use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use hashbrown::DefaultHashBuilder;
 
+pub use self::drain::Drain;
 pub use self::guard::{Guard, OwnedGuard};
+use self::wakers::Wakers;
 use crate::add_options::{AddOptions, Delay};
 use crate::custom_limiter::Retry;
+use crate::extensible::Extensible;
 use crate::flows;
 use crate::metrics::Snapshot;
 use crate::priorities;
@@ -39,6 +47,7 @@ const LONGEST_SLEEP: Duration = Duration::from_secs(10);
 
 /// The clock of a [`Queue`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Clock {
     /// The system's monotonic clock.
     #[default]
@@ -48,20 +57,29 @@ pub enum Clock {
 }
 
 /// The settings of a [`Queue`].
+///
+/// Later versions can add fields, so a literal must end with `..Config::default()`.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Computes the back-off delay of retries. Each flow has its own copy.
+    /// Computes the back-off delay of retries.
     pub rate_limiter: RateLimiter,
     /// The clock that the queue reads.
     pub clock: Clock,
     /// Whether to measure how long items wait and how long they are processed. If false, the queue reads the clock only
     /// for delayed items, which makes it about twice as fast.
     pub timing: bool,
+    #[doc(hidden)]
+    pub _extensible: Extensible,
 }
 
 impl Default for Config {
     fn default() -> Self {
-        Self { rate_limiter: RateLimiter::default(), clock: Clock::System, timing: true }
+        Self {
+            rate_limiter: RateLimiter::default(),
+            clock: Clock::System,
+            timing: true,
+            _extensible: Extensible::default(),
+        }
     }
 }
 
@@ -70,23 +88,6 @@ impl Default for Config {
 /// The documentation of the crate has examples.
 pub struct Queue<T> {
     shared: Arc<Shared<T>>,
-}
-
-/// How a drain ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[must_use]
-pub enum Drain {
-    /// No item is ready or being processed any more.
-    Complete,
-    /// [`Queue::shut_down`] was called during the drain and ended it.
-    Interrupted,
-    /// The timeout expired before all items were processed.
-    TimedOut {
-        /// Number of items that were still ready.
-        ready: usize,
-        /// Number of items that workers were still processing.
-        processing: usize,
-    },
 }
 
 /// How many times a thread retries a contended lock before it blocks. The number of yields between retries doubles
@@ -105,7 +106,7 @@ struct Shared<T> {
     followers: Condvar,
     /// The timekeeper waits here, alone.
     timekeeper: Condvar,
-    /// Threads that drain the queue wait here.
+    /// Threads that drain the queue, or wait until it is idle, wait here.
     drainers: Condvar,
     /// The same hasher as the queue's, so that items can be hashed outside the lock.
     hasher: DefaultHashBuilder,
@@ -122,6 +123,12 @@ struct State<T> {
     waking_followers: usize,
     timekeeper: Option<Timekeeper>,
     drainers: usize,
+    /// The tasks that wait in `get_async`.
+    getting_tasks: Wakers,
+    /// By this time, the timers of all `getting_tasks` have ended. An item that is due sooner must wake the tasks.
+    tasks_wake_by: Duration,
+    /// The tasks that drain the queue, or wait until it is idle.
+    draining_tasks: Wakers,
     /// How often `shut_down` was called. If this number changes during a drain, the drain was interrupted. A flag would
     /// not work, because a new drain could reset the flag before the interrupted drain has seen it.
     shut_downs: u64,
@@ -189,6 +196,9 @@ impl<T: Eq + Hash + Clone> Queue<T> {
             waking_followers: 0,
             timekeeper: None,
             drainers: 0,
+            getting_tasks: Wakers::default(),
+            tasks_wake_by: Duration::ZERO,
+            draining_tasks: Wakers::default(),
             shut_downs: 0,
         };
         Self {
@@ -215,8 +225,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.add_now(item, flow, priorities::DEFAULT);
     }
 
-    /// Adds an item with any combination of a [priority](crate#priorities), a flow and a delay. The other methods add
-    /// with priority 0.
+    /// Adds an item with any combination of a [priority](crate#priorities), a flow and a delay.
     pub fn add_with(&self, item: T, options: AddOptions) {
         match options.delay {
             Delay::None => self.add_now(item, options.flow, options.priority),
@@ -246,21 +255,10 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.change(true, |queue, now| queue.add_after(now, item, delay));
     }
 
-    /// Like [`add_after`](Self::add_after), for an item of a flow. See [`WorkQueue::add_after_to_flow`].
-    pub fn add_after_to_flow(&self, item: T, delay: Duration, flow: u64) {
-        self.change(true, |queue, now| queue.add_after_to_flow(now, item, delay, flow));
-    }
-
     /// Adds the item after the delay that the rate limiter returns. See [`WorkQueue::add_rate_limited`]. Workers call
     /// [`Guard::retry`] instead.
     pub fn add_rate_limited(&self, item: T) {
         self.change(true, |queue, now| queue.add_rate_limited(now, item));
-    }
-
-    /// Like [`add_rate_limited`](Self::add_rate_limited), for an item of a flow. See
-    /// [`WorkQueue::add_rate_limited_to_flow`].
-    pub fn add_rate_limited_to_flow(&self, item: T, flow: u64) {
-        self.change(true, |queue, now| queue.add_rate_limited_to_flow(now, item, flow));
     }
 
     /// Replaces the due time of a delayed item. See [`WorkQueue::reschedule_after`].
@@ -268,7 +266,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.change(true, |queue, now| queue.reschedule_after(now, item, delay));
     }
 
-    /// Resets the item's requeue count. Workers call [`Guard::finish_ok`] instead.
+    /// Resets the item's requeue count. If a worker holds the item, dropping its guard then gives up instead of
+    /// retrying. After a success, call [`Guard::finish_ok`] instead.
     pub fn forget<Q: Eq + Hash + ?Sized>(&self, item: &Q)
     where
         T: Borrow<Q>,
@@ -284,7 +283,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.lock().queue.num_requeues(item)
     }
 
-    /// Waits for an item and returns it. Returns `None` if the queue is shutting down and no item is ready. The
+    /// Waits for an item and returns it. Returns `None` if the queue was shut down and no item is left to hand out. The
     /// worker's thread should then end.
     ///
     /// ```
@@ -305,18 +304,17 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         Some(Guard::new(Cow::Borrowed(self), self.try_start()?))
     }
 
-    /// Like [`get`](Self::get), but the guard can move into a spawned thread or task.
+    /// Like [`get`](Self::get), but the guard can move into another thread. Async code calls
+    /// [`get_async`](Self::get_async).
     ///
-    /// This call blocks, so async code must run it on a thread that may block. Take an item only when a worker is free:
-    /// priorities and flows order only the items that are still in the queue. If a task is cancelled, its guard is
-    /// dropped, and the item is not retried.
+    /// Take an item only when a worker is free: priorities and flows order only the items that are still in the queue.
     ///
     /// ```
     /// let queue = gc_queue::Queue::default();
     /// queue.add("item");
     /// let guard = queue.get_owned().expect("the queue is not shutting down");
     /// std::thread::spawn(move || guard.finish_ok());
-    /// assert_eq!(queue.shut_down_with_drain(), gc_queue::Drain::Complete);
+    /// assert!(matches!(queue.shut_down_with_drain(), gc_queue::Drain::Complete { dropped: 0, .. }));
     /// ```
     pub fn get_owned(&self) -> Option<OwnedGuard<T>> {
         let started = self.wait_and_start()?;
@@ -337,7 +335,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
                 self.unlock(state);
                 return Some(started);
             }
-            if state.queue.is_shutting_down() {
+            if state.queue.is_exhausted() {
+                self.unlock(state);
                 return None;
             }
             state = self.sleep(state, now);
@@ -374,9 +373,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 
     /// Drops the items for which `keep` returns false. See [`WorkQueue::retain`].
     pub fn retain(&self, keep: impl FnMut(&T) -> bool) {
-        self.lock().queue.retain(keep);
-        // Dropping items may have completed a drain, so wake the threads that wait for it.
-        self.shared.drainers.notify_all();
+        self.change(false, |queue, _| queue.retain(keep));
     }
 
     /// Number of items in the queue: ready, delayed, or being processed.
@@ -400,74 +397,6 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         true
     }
 
-    /// Stops the queue. New items are ignored, ready items are still handed out, and delayed items are dropped. Threads
-    /// that wait in `get` or for a drain wake up.
-    pub fn shut_down(&self) {
-        let mut state = self.lock();
-        state.shut_downs += 1;
-        self.stop(state);
-        self.shared.drainers.notify_all();
-    }
-
-    /// Whether the queue was shut down, with or without a drain.
-    pub fn is_shutting_down(&self) -> bool {
-        self.lock().queue.is_shutting_down()
-    }
-
-    /// Shuts the queue down and waits until no item is ready or being processed. Workers must call `get` until it
-    /// returns `None`, or this method blocks forever. To be safe, prefer
-    /// [`shut_down_with_drain_timeout`](Self::shut_down_with_drain_timeout).
-    ///
-    /// A call of [`shut_down`](Self::shut_down) ends the wait. Several threads may drain at the same time, and each of
-    /// them gets the result.
-    pub fn shut_down_with_drain(&self) -> Drain {
-        self.drain(None)
-    }
-
-    /// Like [`shut_down_with_drain`](Self::shut_down_with_drain), but waits no longer than `timeout`. The timeout
-    /// always uses the system's clock.
-    pub fn shut_down_with_drain_timeout(&self, timeout: Duration) -> Drain {
-        // Treat a timeout that overflows `Instant` as no timeout.
-        self.drain(Instant::now().checked_add(timeout))
-    }
-
-    fn drain(&self, deadline: Option<Instant>) -> Drain {
-        let state = self.lock();
-        let shut_downs = state.shut_downs;
-        self.stop(state);
-        let mut state = self.lock();
-        loop {
-            if state.queue.is_drained() {
-                return Drain::Complete;
-            }
-            if state.shut_downs != shut_downs {
-                return Drain::Interrupted;
-            }
-            let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-            if left.is_some_and(|left| left.is_zero()) {
-                return Drain::TimedOut {
-                    ready: state.queue.len(),
-                    processing: state.queue.processing_len(),
-                };
-            }
-            state.drainers += 1;
-            state = wait(&self.shared.drainers, state, left);
-            state.drainers -= 1;
-        }
-    }
-
-    /// Shuts the queue down and wakes every getter.
-    fn stop(&self, mut state: MutexGuard<'_, State<T>>) {
-        state.queue.shut_down();
-        state.waking_followers += std::mem::take(&mut state.sleeping_followers);
-        if let Some(timekeeper) = &mut state.timekeeper {
-            timekeeper.woken = true;
-        }
-        drop(state);
-        self.shared.followers.notify_all();
-        self.shared.timekeeper.notify_all();
-    }
-
     /// Applies `change` under the lock, then wakes a sleeping getter if there is work for it.
     fn change<R>(&self, needs_time: bool, change: impl FnOnce(&mut WorkQueue<T>, Duration) -> R) {
         let (mut state, now) = self.lock_at(needs_time);
@@ -475,11 +404,11 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.unlock(state);
     }
 
-    /// Unlocks the queue, then wakes a waiting getter if there is work for it.
+    /// Unlocks the queue, then wakes the threads and tasks that wait for its new state.
     #[inline]
     fn unlock(&self, state: MutexGuard<'_, State<T>>) {
-        // Under load, no getter sleeps. Skip the search for the earliest due time.
-        if state.sleeping_followers > 0 || state.timekeeper.is_some() {
+        // Under load, nobody waits. Skip the search for the earliest due time.
+        if state.has_waiters() {
             self.unlock_and_wake(state);
         }
     }
@@ -487,9 +416,17 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     #[inline(never)]
     fn unlock_and_wake(&self, mut state: MutexGuard<'_, State<T>>) {
         let sleeper = state.wake(&self.shared);
+        let wakes_drainers = state.drainers > 0 && !state.queue.is_busy();
+        let tasks = state.take_tasks_to_wake();
         drop(state);
         if let Some(sleeper) = sleeper {
             sleeper.notify_one();
+        }
+        if wakes_drainers {
+            self.shared.drainers.notify_all();
+        }
+        for task in tasks {
+            task.wake();
         }
     }
 
@@ -497,11 +434,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     fn finish(&self, slot: u32, last_step: LastStep, priority: i32) {
         let (mut state, now) = self.lock_at(last_step.adds_again());
         state.queue.done_slot(now, slot, last_step, priority);
-        let drained = state.drainers > 0 && state.queue.is_drained();
         self.unlock(state);
-        if drained {
-            self.shared.drainers.notify_all();
-        }
     }
 
     /// Sleeps as the timekeeper or as a follower, until something may have changed.
@@ -559,8 +492,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 
     fn lock(&self) -> MutexGuard<'_, State<T>> {
         // A poisoned lock is safe to use. Workers run, and panic, outside the lock. The only caller-supplied code that
-        // runs under the lock is the item's `Eq`, `Hash`, `Clone` and `Drop` and the predicate of `retain`, and these
-        // run while the queue is consistent. The panics of a custom limiter are caught.
+        // runs under the lock is the item's `Eq`, `Hash`, `Clone` and `Drop`, the `clone` of a waker and the predicate
+        // of `retain`, and these run while the queue is consistent. The panics of a custom limiter are caught.
         self.try_lock().unwrap_or_else(|| self.lock_contended())
     }
 
@@ -592,12 +525,38 @@ impl<T: Eq + Hash + Clone> Queue<T> {
 }
 
 impl<T: Eq + Hash + Clone> State<T> {
+    #[inline]
+    fn has_waiters(&self) -> bool {
+        self.sleeping_followers > 0
+            || self.timekeeper.is_some()
+            || self.drainers > 0
+            || !self.getting_tasks.is_empty()
+            || !self.draining_tasks.is_empty()
+    }
+
+    /// Whether `get` would return now, with an item or with `None`.
+    fn can_get(&self) -> bool {
+        !self.queue.is_empty() || self.queue.is_exhausted()
+    }
+
+    fn take_tasks_to_wake(&mut self) -> Vec<Waker> {
+        let mut tasks = Vec::new();
+        if self.can_get() || self.queue.next_waiting().is_some_and(|due| due < self.tasks_wake_by) {
+            self.getting_tasks.move_all_to(&mut tasks);
+            self.tasks_wake_by = Duration::ZERO;
+        }
+        if !self.queue.is_busy() {
+            self.draining_tasks.move_all_to(&mut tasks);
+        }
+        tasks
+    }
+
     /// Chooses the getter to wake, if any, and marks it as woken. Returns the condition variable to notify.
     fn wake<'s>(&mut self, shared: &'s Shared<T>) -> Option<&'s Condvar> {
         // A follower that is waking up takes an item and wakes the next getter, or becomes the timekeeper. Waking more
         // threads meanwhile would cost a system call for each add of a burst.
         let is_waking = self.waking_followers > 0;
-        let is_ready = !is_waking && !self.queue.is_empty();
+        let is_ready = !is_waking && self.can_get();
         let next = self.queue.next_waiting();
         let needs_timekeeper = !is_waking && next.is_some() && self.timekeeper.is_none();
         // Wake a follower rather than the timekeeper. If the timekeeper took a ready item, a second thread would have

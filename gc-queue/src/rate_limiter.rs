@@ -25,6 +25,7 @@ const REFILL_TIME_MAX: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 /// assert_eq!(limiter.when(now, 2), Duration::from_millis(100), "the bucket of two is empty");
 /// ```
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub enum Limit {
     /// `base × 2ⁿ` for an item that has been requeued `n` times, but at most `max`. If `base` is zero, there is no
     /// delay.
@@ -34,8 +35,7 @@ pub enum Limit {
         /// The longest delay. The calculation never overflows.
         max: Duration,
     },
-    /// A token bucket that is shared by all items that use this limiter. A queue copies its limiter for each flow, so
-    /// each flow has its own bucket.
+    /// A token bucket for all items of a flow, or with [`RateLimiter::shared_by_flows`] for all items of the queue.
     TokenBucket(TokenBucket),
     /// `fast` for the first `max_fast_attempts` requeues of an item, then `slow`.
     FastSlow {
@@ -78,15 +78,25 @@ pub struct TokenBucket {
 /// (virtual-kubelet#953). The limiter stores nothing about items: the queue counts each item's requeues and passes the
 /// count to [`when`](Self::when).
 ///
-/// The default matches client-go's default for controllers. It returns the longer of two delays: an exponential
-/// back-off per item (5 ms × 2ⁿ, up to 1000 s), and the wait for a shared bucket of 100 tokens that refills at 10 per
-/// second.
+/// The default returns the longer of two delays: an exponential back-off per item (5 ms × 2ⁿ, up to 1000 s), and the
+/// wait for the flow's bucket of 100 tokens, which refills at 10 per second. [`client_go`](Self::client_go) has one such
+/// bucket for all flows.
 #[derive(Clone, Debug)]
 pub struct RateLimiter {
     limit: Limit,
     max_delay: Duration,
     jitter: Option<Jitter>,
     pub(crate) ignores_early_retries: bool,
+    pub(crate) scope: Scope,
+}
+
+/// Which items take their tokens from the same buckets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    Queue,
+    Flow,
+    /// The items of a flow, until that flow is empty.
+    BusyFlow,
 }
 
 #[derive(Clone, Debug)]
@@ -107,7 +117,48 @@ impl Default for RateLimiter {
 impl RateLimiter {
     /// Creates a limiter without a maximum delay and without jitter.
     pub fn new(limit: Limit) -> Self {
-        Self { limit, max_delay: Duration::MAX, jitter: None, ignores_early_retries: false }
+        Self {
+            limit,
+            max_delay: Duration::MAX,
+            jitter: None,
+            ignores_early_retries: false,
+            scope: Scope::Flow,
+        }
+    }
+
+    /// client-go's `DefaultTypedControllerRateLimiter`: the default, with one bucket for all flows.
+    pub fn client_go() -> Self {
+        Self::default().shared_by_flows()
+    }
+
+    /// Makes each [`TokenBucket`] limit the retries of all flows together. The failures of one flow then delay the
+    /// retries of the others. By default, each flow has its own bucket.
+    ///
+    /// ```
+    /// use gc_queue::{Clock, Config, Limit, Queue, RateLimiter, TokenBucket};
+    ///
+    /// let rate_limiter = RateLimiter::new(Limit::TokenBucket(TokenBucket::per_second(10, 3))).shared_by_flows();
+    /// let queue = Queue::new(Config { rate_limiter, clock: Clock::Manual, ..Config::default() });
+    /// for tenant in 1..=5 {
+    ///     queue.add_to_flow(tenant, tenant);
+    /// }
+    /// for _ in 1..=5 {
+    ///     queue.get().unwrap().retry();
+    /// }
+    /// assert_eq!(queue.len(), 3, "the other two wait for a token");
+    /// ```
+    #[must_use]
+    pub fn shared_by_flows(mut self) -> Self {
+        self.scope = Scope::Queue;
+        self
+    }
+
+    /// Gives a flow a full bucket whenever it has been empty, so that only a lasting backlog of retries is limited.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn refilling_empty_flows(mut self) -> Self {
+        self.scope = Scope::BusyFlow;
+        self
     }
 
     /// Caps the delay that the [`Limit`] returns. Jitter is added after the cap.
@@ -182,8 +233,14 @@ impl RateLimiter {
         self.limit.back_off(requeues)
     }
 
+    /// Whether each bucket is as full as a new one.
+    pub(crate) fn is_full(&self, now: Nanos) -> bool {
+        self.limit.is_full(now)
+    }
+
     /// Puts back the token that a call of [`when`](Self::when) took from each bucket. Call this if the delay that
     /// `when` returned is cancelled or not used.
+    #[doc(hidden)]
     pub fn give_back(&mut self) {
         self.limit.give_back();
     }
@@ -210,6 +267,14 @@ impl Limit {
             Self::MaxOf(limits) => {
                 limits.iter().map(|limit| limit.back_off(requeues)).max().unwrap_or_default()
             }
+        }
+    }
+
+    fn is_full(&self, now: Nanos) -> bool {
+        match self {
+            Self::Exponential { .. } | Self::FastSlow { .. } => true,
+            Self::TokenBucket(bucket) => bucket.full_at <= now,
+            Self::MaxOf(limits) => limits.iter().all(|limit| limit.is_full(now)),
         }
     }
 

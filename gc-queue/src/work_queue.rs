@@ -73,6 +73,8 @@ pub struct WorkQueue<T> {
     counters: Snapshot,
     timing: bool,
     shutting_down: bool,
+    /// The part of `counters.dropped_total` that is not caused by the shutdown.
+    dropped_by_retain: u64,
     now: Nanos,
 }
 
@@ -123,11 +125,15 @@ impl<T> Entry<T> {
     }
 }
 
-/// An item that a worker holds. The start time is not in [`Entry`], because few items need it.
+/// An item that a worker holds. These fields are not in [`Entry`], because few items need them.
 #[derive(Debug)]
 struct Processing {
     slot: u32,
     started_at: Nanos,
+    /// The priority with which the item was handed out.
+    priority: i32,
+    /// Whether `forget` was called for the item during this processing.
+    is_forgotten: bool,
 }
 
 /// An item that was handed out.
@@ -145,6 +151,8 @@ pub(crate) enum LastStep {
     AddAfter(Duration),
     ForgetAndAddAfter(Duration),
     AddRateLimited,
+    /// The worker has not said how the processing ended. Like `AddRateLimited`, unless it has called `forget`.
+    RetryUnlessForgotten,
     /// Rate-limited, with the maximum of the back-off.
     AddCapped(Duration),
     /// Counts a requeue, and adds the item after this delay instead of that of the rate limiter.
@@ -186,22 +194,21 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             counters: Snapshot::default(),
             timing: true,
             shutting_down: false,
+            dropped_by_retain: 0,
             now: 0,
         }
     }
 
     /// Turns off the measurement of waiting and processing times. The histograms and the gauges that measure time stay
     /// zero, but the counters still work. The parameter `now` then has to be accurate only for delays.
-    #[must_use]
-    pub fn without_timing(mut self) -> Self {
+    pub(crate) fn without_timing(mut self) -> Self {
         self.timing = false;
         self
     }
 
     /// Lets `limiter` choose the delay of each rate-limited add. See
     /// [`Queue::with_custom_limiter`](crate::Queue::with_custom_limiter).
-    #[must_use]
-    pub fn with_custom_limiter(
+    pub(crate) fn with_custom_limiter(
         mut self,
         limiter: impl FnMut(Retry<'_, T>) -> Duration + Send + Sync + 'static,
     ) -> Self {
@@ -230,15 +237,18 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.add_hashed(now, item, hash, flow, priorities::DEFAULT)
     }
 
-    /// Adds an item with any combination of a [priority](crate#priorities), a flow and a delay. The other methods add
-    /// with priority 0.
+    /// Adds an item with any combination of a [priority](crate#priorities), a flow and a delay.
     ///
     /// Returns whether this call has made the item ready.
     #[inline]
     pub fn add_with(&mut self, now: Duration, item: T, options: AddOptions) -> bool {
         let hash = Hash32::of(&self.hasher, &item);
         let Some(slot) = self.admit(now, item, hash, options.flow) else { return false };
-        self.request_priority(slot, options.priority);
+        if options.priority == priorities::DEFAULT && options.delay != Delay::None {
+            self.keep_priority(slot);
+        } else {
+            self.request_priority(slot, options.priority);
+        }
         match options.delay {
             Delay::None => self.make_pending(slot, self.now),
             Delay::For(delay) => self.delay_slot(slot, delay),
@@ -252,12 +262,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     ///
     /// Returns whether this call has made the item ready.
     pub fn add_after(&mut self, now: Duration, item: T, delay: Duration) -> bool {
-        self.add_after_to_flow(now, item, delay, flows::DEFAULT)
-    }
-
-    /// Like [`add_after`](Self::add_after), for an item of a flow; see [`add_to_flow`](Self::add_to_flow).
-    pub fn add_after_to_flow(&mut self, now: Duration, item: T, delay: Duration, flow: u64) -> bool {
-        self.add_with(now, item, AddOptions { flow, delay: Delay::For(delay), ..AddOptions::default() })
+        self.add_with(now, item, AddOptions { delay: Delay::For(delay), ..AddOptions::default() })
     }
 
     /// Adds the item after the delay that the rate limiter returns. This is for retries of a failed item, not for
@@ -270,13 +275,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     ///
     /// Returns whether this call has made the item ready.
     pub fn add_rate_limited(&mut self, now: Duration, item: T) -> bool {
-        self.add_rate_limited_to_flow(now, item, flows::DEFAULT)
-    }
-
-    /// Like [`add_rate_limited`](Self::add_rate_limited), for an item of a flow; see
-    /// [`add_to_flow`](Self::add_to_flow).
-    pub fn add_rate_limited_to_flow(&mut self, now: Duration, item: T, flow: u64) -> bool {
-        self.add_with(now, item, AddOptions { flow, delay: Delay::RateLimited, ..AddOptions::default() })
+        self.add_with(now, item, AddOptions { delay: Delay::RateLimited, ..AddOptions::default() })
     }
 
     /// Like [`add_after`](Self::add_after), but always replaces the due time of a delayed item, even with a later time
@@ -286,7 +285,9 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Returns whether this call has made the item ready.
     pub fn reschedule_after(&mut self, now: Duration, item: T, delay: Duration) -> bool {
         let hash = Hash32::of(&self.hasher, &item);
-        self.admit(now, item, hash, flows::DEFAULT).is_some_and(|slot| self.reschedule_slot(slot, delay))
+        let Some(slot) = self.admit(now, item, hash, flows::DEFAULT) else { return false };
+        self.keep_priority(slot);
+        self.reschedule_slot(slot, delay)
     }
 
     /// Returns the first ready item of the [flow](crate#flows) whose turn it is, in the highest priority. The item is
@@ -295,12 +296,6 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// while being processed.
     pub fn get(&mut self, now: Duration) -> Option<T> {
         self.start_next(now).map(|started| started.item)
-    }
-
-    /// Like [`get`](Self::get), and also returns the item's priority. To retry the item with the same priority, pass it
-    /// to [`add_with`](Self::add_with).
-    pub fn get_with_priority(&mut self, now: Duration) -> Option<(T, i32)> {
-        self.start_next(now).map(|started| (started.item, started.priority))
     }
 
     /// Ends the processing of an item. If the item was added again while it was being processed, it is requeued at the
@@ -323,7 +318,11 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         T: Borrow<Q>,
     {
         if let Some(slot) = self.find(item) {
-            self.entries[slot as usize].forget();
+            let entry = &mut self.entries[slot as usize];
+            entry.forget();
+            if entry.is_processing() {
+                self.processing[entry.processing_at as usize].is_forgotten = true;
+            }
         } else {
             self.remembered.take(item);
         }
@@ -363,6 +362,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             self.waiting.remove(slot);
             self.entries[slot as usize].requeues = 0;
             self.release(slot);
+            self.counters.dropped_total += 1;
+            self.dropped_by_retain += 1;
         }
         self.shrink();
     }
@@ -388,17 +389,19 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     }
 
     /// Number of delayed items.
+    #[doc(hidden)]
     pub fn waiting_len(&self) -> usize {
         self.waiting.len()
     }
 
     /// Number of items that are being processed.
+    #[doc(hidden)]
     pub fn processing_len(&self) -> usize {
         self.processing.len()
     }
 
     /// The latest time that was passed to the queue.
-    pub fn now(&self) -> Duration {
+    pub(crate) fn now(&self) -> Duration {
         Duration::from_nanos(self.now)
     }
 
@@ -429,8 +432,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if self.ready.is_empty() { self.next_waiting() } else { Some(self.now()) }
     }
 
-    /// Stops the queue. New items are ignored, and delayed items are dropped. Ready items are still handed out, and so
-    /// are items that were added again without a delay while being processed.
+    /// Stops the queue. Ready items are still handed out, and so are items that were added again without a delay while
+    /// being processed. Delayed items and later adds are dropped, and counted in [`Snapshot::dropped_total`].
     ///
     /// To drain the queue, continue with `get` and `done` until [`is_drained`](Self::is_drained) returns true.
     pub fn shut_down(&mut self) {
@@ -438,7 +441,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         for slot in self.waiting.drain() {
             let entry = &mut self.entries[slot as usize];
             entry.holds_token = false;
-            if !entry.pending && !entry.is_processing() {
+            self.counters.dropped_total += 1;
+            if !entry.is_processing() {
                 // The item will not be retried, so its requeue count is not needed.
                 entry.requeues = 0;
                 self.ready.set_priority(slot, priorities::DEFAULT);
@@ -454,7 +458,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     /// Whether the queue was shut down and no item is ready or being processed.
     pub fn is_drained(&self) -> bool {
-        self.shutting_down && self.ready.is_empty() && self.processing.is_empty()
+        self.shutting_down && !self.is_busy()
     }
 
     /// The metrics at the time `now`.
@@ -505,6 +509,20 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         entry.pending && self.ready.stays(entry.flow, flow) && priority <= self.ready.priority(slot)
     }
 
+    /// Whether an item is ready or being processed.
+    pub(crate) fn is_busy(&self) -> bool {
+        !self.ready.is_empty() || !self.processing.is_empty()
+    }
+
+    /// Whether no item will be handed out any more.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.shutting_down && self.ready.is_empty() && self.pending_again == 0
+    }
+
+    pub(crate) fn dropped_by_shutdown(&self) -> u64 {
+        self.counters.dropped_total - self.dropped_by_retain
+    }
+
     /// The earliest due time of a delayed item.
     pub(crate) fn next_waiting(&self) -> Option<Duration> {
         self.waiting.first().map(Duration::from_nanos)
@@ -524,7 +542,12 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if self.timing {
             self.counters.queue_duration_seconds.add(self.now - entry.added_at, 1);
         }
-        self.processing.push(Processing { slot, started_at: self.now });
+        self.processing.push(Processing {
+            slot,
+            started_at: self.now,
+            priority: turn.priority,
+            is_forgotten: false,
+        });
         Some(Started { item, slot, priority: turn.priority })
     }
 
@@ -535,7 +558,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if matches!(last_step, LastStep::Forget | LastStep::ForgetAndAddAfter(_)) {
             self.entries[slot as usize].forget();
         }
-        if last_step.adds_again() && !self.shutting_down {
+        if last_step.adds_again() {
             self.add_again(slot, last_step, priority);
         }
         let entry = &mut self.entries[slot as usize];
@@ -559,19 +582,50 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     }
 
     fn add_again(&mut self, slot: u32, last_step: LastStep, priority: i32) {
+        let processing = &self.processing[self.entries[slot as usize].processing_at as usize];
+        if matches!(last_step, LastStep::RetryUnlessForgotten) && processing.is_forgotten {
+            return;
+        }
+        if self.shutting_down {
+            return self.refuse(Some(slot));
+        }
         self.request_priority(slot, priority);
         match last_step {
             LastStep::Nothing | LastStep::Forget => {}
             LastStep::AddAfter(delay) | LastStep::ForgetAndAddAfter(delay) => {
                 _ = self.delay_slot(slot, delay);
             }
-            LastStep::AddRateLimited => _ = self.rate_limit_slot(slot, Duration::MAX),
+            LastStep::AddRateLimited | LastStep::RetryUnlessForgotten => {
+                _ = self.rate_limit_slot(slot, Duration::MAX);
+            }
             LastStep::AddCapped(back_off_max) => _ = self.rate_limit_slot(slot, back_off_max),
             LastStep::CountAndAddAfter(delay) => {
                 let entry = &mut self.entries[slot as usize];
                 entry.requeues = entry.requeues.saturating_add(1);
                 self.delay_slot(slot, delay);
             }
+        }
+    }
+
+    /// Counts an add during the shutdown as dropped, unless its item is going to be handed out anyway.
+    #[cold]
+    fn refuse(&mut self, slot: Option<u32>) {
+        if !slot.is_some_and(|slot| self.entries[slot as usize].pending) {
+            self.counters.dropped_total += 1;
+        }
+    }
+
+    /// Whether the item is pending or delayed.
+    fn is_added(&self, slot: u32) -> bool {
+        self.entries[slot as usize].pending || self.waiting.deadline(slot).is_some()
+    }
+
+    /// For an add that names no priority. Only an item that is being processed does not have its priority any more.
+    #[inline]
+    fn keep_priority(&mut self, slot: u32) {
+        let entry = &self.entries[slot as usize];
+        if entry.is_processing() && !self.is_added(slot) {
+            self.ready.set_priority(slot, self.processing[entry.processing_at as usize].priority);
         }
     }
 
@@ -586,8 +640,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     #[inline(never)]
     fn request_other_priority(&mut self, slot: u32, priority: i32) {
         let entry = &self.entries[slot as usize];
-        let was_added = entry.pending || self.waiting.deadline(slot).is_some();
-        if was_added && priority < self.ready.priority(slot) {
+        if self.is_added(slot) && priority < self.ready.priority(slot) {
             return;
         }
         if entry.pending && !entry.is_processing() {
@@ -663,6 +716,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// pending or delayed. Returns `None` if the queue is shutting down or has no slots left.
     fn admit(&mut self, now: Duration, item: T, hash: Hash32, flow: u64) -> Option<u32> {
         if self.shutting_down {
+            self.refuse(self.find_hashed(&item, hash));
             return None;
         }
         self.advance_to(now);
@@ -712,7 +766,9 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if self.ready.stays(from, key) {
             return;
         }
-        self.release_token(slot);
+        if !self.ready.shares_rate_limiter() {
+            self.release_token(slot);
+        }
         let to = self.ready.join(key);
         let entry = &mut self.entries[slot as usize];
         entry.flow = to;
@@ -722,7 +778,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             self.ready.swap_remove(from, slot);
             self.ready.push(to, slot);
         }
-        self.ready.leave(from);
+        self.ready.leave(self.now, from);
     }
 
     /// Makes the entry ready. If it is being processed, marks it to be requeued when it is done. Returns whether it has
@@ -763,7 +819,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             occupied.remove();
         }
         self.free.push(slot);
-        self.ready.leave(flow);
+        self.ready.leave(self.now, flow);
         if let Some(item) = item.filter(|_| requeues > 0) {
             self.remembered.put(self.now, item, u32::from(requeues));
         }

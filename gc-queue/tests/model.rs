@@ -29,7 +29,12 @@ fn options() -> impl Strategy<Value = AddOptions> {
         1 => (0u64..40).prop_map(|ms| Delay::For(Duration::from_millis(ms))),
         1 => Just(Delay::RateLimited),
     ];
-    (-2..=2, 0u64..3, delay).prop_map(|(priority, flow, delay)| AddOptions { priority, flow, delay })
+    (-2..=2, 0u64..3, delay).prop_map(|(priority, flow, delay)| AddOptions {
+        priority,
+        flow,
+        delay,
+        ..AddOptions::default()
+    })
 }
 
 fn step_with_options() -> impl Strategy<Value = Step> {
@@ -69,6 +74,8 @@ struct Item {
     waiting: Option<(Duration, usize, bool)>,
     requeues: u32,
     priority: i32,
+    /// The priority with which the item was last handed out.
+    started_priority: i32,
     flow: u64,
 }
 
@@ -90,15 +97,18 @@ struct Model {
     ready: Vec<u8>,
     /// The lanes with ready items, in round-robin order.
     turns: Vec<Lane>,
+    /// A flow keeps its limiter for ever. If the bucket is shared, only flow 0 has one.
     limiters: BTreeMap<u64, RateLimiter>,
+    is_shared: bool,
     now: Duration,
     calls: usize,
     adds: u64,
+    dropped: u64,
     shut_down: bool,
 }
 
 impl Model {
-    fn new() -> Self {
+    fn new(is_shared: bool) -> Self {
         let items = (0..ITEMS).map(|item| (item, Item::default())).collect();
         let (ready, now) = (Vec::new(), Duration::ZERO);
         Self {
@@ -109,6 +119,8 @@ impl Model {
             now,
             calls: 0,
             adds: 0,
+            dropped: 0,
+            is_shared,
             shut_down: false,
         }
     }
@@ -118,7 +130,8 @@ impl Model {
     }
 
     fn limiter(&mut self, item: u8) -> &mut RateLimiter {
-        self.limiters.entry(self.items[&item].flow).or_insert_with(limiter)
+        let flow = if self.is_shared { 0 } else { self.items[&item].flow };
+        self.limiters.entry(flow).or_insert_with(limiter)
     }
 
     fn lane(&self, item: u8) -> Lane {
@@ -140,7 +153,7 @@ impl Model {
         }
     }
 
-    /// Resets the items and the flows that have left the queue.
+    /// Resets the items that have left the queue.
     fn clean_up(&mut self) {
         for state in self.items.values_mut() {
             if !state.is_added() {
@@ -150,7 +163,6 @@ impl Model {
                 state.flow = 0;
             }
         }
-        self.limiters.retain(|flow, _| *flow == 0 || self.items.values().any(|state| state.flow == *flow));
     }
 
     fn release_token(&mut self, item: u8) {
@@ -162,7 +174,9 @@ impl Model {
     }
 
     fn move_to_flow(&mut self, item: u8, flow: u64) {
-        self.release_token(item);
+        if !self.is_shared {
+            self.release_token(item);
+        }
         let Some(index) = self.ready.iter().position(|other| *other == item) else {
             self.item(item).flow = flow;
             return;
@@ -188,16 +202,28 @@ impl Model {
         }
     }
 
+    fn keep_priority(&mut self, item: u8) {
+        let state = self.item(item);
+        if state.processing && !state.is_added() {
+            state.priority = state.started_priority;
+        }
+    }
+
     fn add_with(&mut self, item: u8, options: AddOptions) -> bool {
-        self.admit(|model| {
+        self.admit(item, |model| {
             if options.flow != 0 && options.flow != model.item(item).flow {
                 model.move_to_flow(item, options.flow);
             }
-            model.request_priority(item, options.priority);
+            if options.priority == 0 && options.delay != Delay::None {
+                model.keep_priority(item);
+            } else {
+                model.request_priority(item, options.priority);
+            }
             match options.delay {
                 Delay::None => model.add(item),
                 Delay::For(delay) => model.wait(item, delay, false, false),
                 Delay::RateLimited => model.add_rate_limited(item),
+                other => unreachable!("the model lacks {other:?}"),
             }
         })
     }
@@ -207,14 +233,17 @@ impl Model {
             self.release_token(item);
             self.remove_ready(item);
             *self.item(item) = Item::default();
+            self.dropped += 1;
         }
     }
 
     /// Calls `add` unless the queue is shut down. Returns whether an item has become ready.
-    fn admit(&mut self, add: impl FnOnce(&mut Self)) -> bool {
+    fn admit(&mut self, item: u8, add: impl FnOnce(&mut Self)) -> bool {
         let ready_before = self.ready.len();
         if !self.shut_down {
             add(self);
+        } else if !self.item(item).pending {
+            self.dropped += 1;
         }
         self.ready.len() > ready_before
     }
@@ -281,7 +310,7 @@ impl Model {
         }
     }
 
-    fn get(&mut self) -> Option<(u8, i32)> {
+    fn get(&mut self) -> Option<u8> {
         let workers = |flow| self.count(|state| state.processing && state.flow == flow);
         let lane = *self.turns.iter().min_by_key(|(priority, flow)| (-priority, workers(*flow)))?;
         let item = *self.ready.iter().find(|item| self.lane(**item) == lane)?;
@@ -291,7 +320,8 @@ impl Model {
         let state = self.item(item);
         assert!(!state.processing, "never with two workers");
         (state.pending, state.processing) = (false, true);
-        Some((item, lane.0))
+        state.started_priority = lane.0;
+        Some(item)
     }
 
     fn done(&mut self, item: u8) -> bool {
@@ -304,6 +334,7 @@ impl Model {
 
     fn shut_down(&mut self) {
         self.shut_down = true;
+        self.dropped += self.count(|state| state.waiting.is_some()) as u64;
         for state in self.items.values_mut() {
             if state.waiting.take().is_some() && !state.pending && !state.processing {
                 state.requeues = 0;
@@ -347,10 +378,13 @@ fn take(queue: &mut WorkQueue<u8>, model: &mut Model, step: &Step) -> Result<(),
             model.drop_item(item);
         }
         Step::RescheduleAfter(item, delay) => {
-            let expected = model.admit(|it| it.wait(item, delay, true, false));
+            let expected = model.admit(item, |model| {
+                model.keep_priority(item);
+                model.wait(item, delay, true, false);
+            });
             prop_assert_eq!(queue.reschedule_after(now, item, delay), expected);
         }
-        Step::Get => prop_assert_eq!(queue.get_with_priority(now), model.get()),
+        Step::Get => prop_assert_eq!(queue.get(now), model.get()),
         Step::Done(item) => prop_assert_eq!(queue.done(now, &item), model.done(item)),
         Step::Forget(item) => {
             queue.forget(&item);
@@ -388,13 +422,13 @@ fn compare(queue: &mut WorkQueue<u8>, model: &Model) -> Result<(), TestCaseError
     prop_assert_eq!(metrics.depth, model.ready.len());
     prop_assert_eq!(metrics.pending_again, model.count(|state| state.pending && state.processing));
     prop_assert_eq!(metrics.adds_total, model.adds);
+    prop_assert_eq!(metrics.dropped_total, model.dropped);
     Ok(())
 }
 
 /// After each operation, the queue and the model must have the same result, counts and metrics.
-fn run(steps: &[Step]) -> Result<(), TestCaseError> {
-    let mut queue = WorkQueue::new(limiter());
-    let mut model = Model::new();
+fn run(steps: &[Step], mut model: Model) -> Result<(), TestCaseError> {
+    let mut queue = WorkQueue::new(if model.is_shared { limiter().shared_by_flows() } else { limiter() });
     for step in steps {
         take(&mut queue, &mut model, step)?;
         compare(&mut queue, &model)?;
@@ -407,11 +441,14 @@ proptest! {
 
     #[test]
     fn q1_the_queue_agrees_with_the_model(steps in prop::collection::vec(step(), 1..120)) {
-        run(&steps)?;
+        run(&steps, Model::new(false))?;
     }
 
     #[test]
-    fn priorities_and_flows_agree_with_the_model(steps in prop::collection::vec(step_with_options(), 1..120)) {
-        run(&steps)?;
+    fn priorities_and_flows_agree_with_the_model(
+        steps in prop::collection::vec(step_with_options(), 1..120),
+        is_shared: bool,
+    ) {
+        run(&steps, Model::new(is_shared))?;
     }
 }

@@ -1,4 +1,4 @@
-//! Guards that move into other threads.
+//! Guards that move into other threads, or are dropped without an ending.
 
 use std::thread;
 use std::time::Duration;
@@ -28,4 +28,30 @@ fn panic_in_a_spawned_thread_retries_the_item() {
     queue.advance(Duration::from_millis(5));
     let guard = queue.try_get().unwrap();
     assert_eq!((guard.num_requeues(), guard.priority()), (1, 3));
+}
+
+#[test]
+fn forget_and_drop_gives_up_once() {
+    let queue = Queue::new(Config { clock: Clock::Manual, ..Config::default() });
+    queue.add("a");
+    let guard = queue.get().unwrap();
+    queue.forget(&*guard);
+    drop(guard);
+    assert_eq!(queue.items_len(), 0);
+
+    queue.add("a");
+    queue.forget(&"a");
+    drop(queue.get());
+    assert_eq!(queue.metrics().waiting, 1, "no `forget` came during this processing");
+}
+
+#[test]
+fn panic_after_forget_retries_the_item() {
+    let queue = Queue::new(Config { clock: Clock::Manual, ..Config::default() });
+    queue.add("a");
+    let guard = queue.get_owned().unwrap();
+    queue.forget(&*guard);
+    let worker = thread::Builder::new().spawn(move || panic!("failed to process {guard:?}")).unwrap();
+    assert!(worker.join().is_err());
+    assert_eq!(queue.metrics().waiting, 1);
 }

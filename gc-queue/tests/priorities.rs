@@ -18,12 +18,17 @@ fn priority(priority: i32) -> AddOptions {
 }
 
 fn delayed(priority: i32, delay: Duration) -> AddOptions {
-    AddOptions { priority, delay: Delay::For(delay), flow: 0 }
+    AddOptions { priority, delay: Delay::For(delay), ..AddOptions::default() }
 }
 
 /// Finishes all ready items, and returns them with their priorities.
 fn work_off(queue: &Queue<Item>) -> Vec<(Item, i32)> {
-    std::iter::from_fn(|| queue.try_get().map(|guard| (*guard, guard.priority()))).collect()
+    let mut items = Vec::new();
+    while let Some(guard) = queue.try_get() {
+        items.push((*guard, guard.priority()));
+        guard.finish_ok();
+    }
+    items
 }
 
 #[test]
@@ -105,6 +110,28 @@ fn delayed_add_raises_a_ready_item_at_once() {
     assert_eq!(work_off(&queue), [("b", 1), ("a", 0)]);
 }
 
+/// controller-runtime raises the priority to 0.
+#[test]
+fn delayed_add_without_a_priority_keeps_it() {
+    let adds: [fn(&Queue<Item>); 3] = [
+        |queue| queue.add_after("a", SECOND),
+        |queue| queue.add_rate_limited("a"),
+        |queue| queue.reschedule_after("a", SECOND),
+    ];
+    for add in adds {
+        let queue = manual();
+        queue.add_with("a", priority(-100));
+        add(&queue);
+        let guard = queue.try_get().unwrap();
+        assert_eq!(guard.priority(), -100, "the item was ready");
+        add(&queue);
+        guard.finish_ok();
+        add(&queue);
+        queue.advance(SECOND);
+        assert_eq!(work_off(&queue), [("a", -100)], "the item was in progress, and then delayed");
+    }
+}
+
 #[test]
 fn item_in_progress_waits_despite_its_priority() {
     let queue = manual();
@@ -113,7 +140,7 @@ fn item_in_progress_waits_despite_its_priority() {
     queue.add_with("busy", priority(9));
     queue.add("other");
     assert_eq!(work_off(&queue), [("other", 0)]);
-    drop(guard);
+    guard.finish_ok();
     assert_eq!(work_off(&queue), [("busy", 9)]);
 }
 
@@ -169,7 +196,7 @@ fn worker_can_change_the_priority_of_retries() {
 fn flows_take_turns_within_one_priority() {
     let queue = manual();
     for (item, flow, priority) in [("c1", 3, 0), ("a1", 1, 5), ("a2", 1, 5), ("a3", 1, 5), ("b1", 2, 5)] {
-        queue.add_with(item, AddOptions { flow, priority, delay: Delay::None });
+        queue.add_with(item, AddOptions { flow, priority, ..AddOptions::default() });
     }
     assert_eq!(work_off(&queue), [("a1", 5), ("b1", 5), ("a2", 5), ("a3", 5), ("c1", 0)]);
 }
@@ -179,7 +206,10 @@ fn flow_has_one_bucket_for_all_priorities() {
     let rate_limiter = RateLimiter::new(Limit::TokenBucket(TokenBucket::every(SECOND, 1)));
     let queue = Queue::new(Config { rate_limiter, clock: Clock::Manual, ..Config::default() });
     for (item, flow, priority) in [("a", 1, 1), ("b", 1, 2), ("c", 2, 3)] {
-        queue.add_with(item, AddOptions { flow, priority, delay: Delay::RateLimited });
+        queue.add_with(
+            item,
+            AddOptions { flow, priority, delay: Delay::RateLimited, ..AddOptions::default() },
+        );
     }
     assert_eq!(work_off(&queue), [("c", 3), ("a", 1)]);
 }
@@ -204,7 +234,8 @@ fn priorities_survive_a_burst_and_a_shutdown() {
     }
     queue.shut_down();
     let mut order = Vec::new();
-    while let Some((item, priority)) = queue.get_with_priority(now) {
+    while let Some((priority, _)) = queue.len_by_priority().pop_last() {
+        let item = queue.get(now).unwrap();
         order.push((item, priority));
         queue.done(now, &item);
     }

@@ -32,12 +32,18 @@ fn queue(timing: bool) -> Queue<u128> {
     Queue::new(Config { rate_limiter: RateLimiter::new(exponential), timing, ..Config::default() })
 }
 
+fn finish_next(queue: &Queue<u128>) {
+    if let Some(guard) = queue.get() {
+        guard.finish_ok();
+    }
+}
+
 /// One thread processes the same hundred items again and again.
 fn alone(timing: bool) -> u64 {
     let queue = queue(timing);
     for number in 0..MILLION {
         queue.add(item(number % 100));
-        drop(queue.get());
+        finish_next(&queue);
     }
     MILLION
 }
@@ -53,7 +59,7 @@ fn duplicates(timing: bool) -> u64 {
                 queue.add(*guard);
                 guard.finish_ok();
             }
-            drop(queue.get());
+            finish_next(&queue);
         }
     }
     MILLION
@@ -79,7 +85,7 @@ fn contended(timing: bool) -> u64 {
             scope.spawn(move || {
                 for number in 0..EACH {
                     queue.add(item(worker * EACH + number));
-                    drop(queue.get());
+                    finish_next(queue);
                 }
             });
         }
@@ -92,9 +98,7 @@ fn rate_limited(timing: bool) -> u64 {
     let queue = queue(timing);
     (0..DELAYED).for_each(|number| queue.add_rate_limited(item(number)));
     for _ in 0..DELAYED {
-        if let Some(guard) = queue.get() {
-            guard.finish_ok();
-        }
+        finish_next(&queue);
     }
     DELAYED
 }
@@ -109,7 +113,7 @@ fn after(timing: bool) -> u64 {
         queue.add_after(item, Duration::from_nanos(nanos));
     }
     for _ in 0..DELAYED {
-        drop(queue.get());
+        finish_next(&queue);
     }
     DELAYED
 }

@@ -11,11 +11,10 @@ use crate::work_queue::{LastStep, Started};
 
 /// An item that is being processed. No other worker gets the item until the guard is dropped.
 ///
-/// Dropping the guard marks the item as done. If the thread panics, the item is also added again with a rate limit. A
-/// panic counts as a failed attempt; without a retry, the item would be lost.
-///
-/// [One table](crate#which-method-to-use) compares the ways to end the processing.
-#[must_use = "dropping the guard ends the processing of its item"]
+/// End the processing with [`finish_ok`](Self::finish_ok), [`retry`](Self::retry) or
+/// [another method](crate#which-method-to-use). A guard that is dropped without one retries its item, as after `?`,
+/// `return`, a panic or the cancellation of a task. To give up instead, call [`Queue::forget`] and then drop the guard.
+#[must_use = "dropping the guard retries its item"]
 pub struct Guard<'queue, T: Eq + Hash + Clone> {
     queue: Cow<'queue, Queue<T>>,
     slot: u32,
@@ -32,7 +31,7 @@ pub type OwnedGuard<T> = Guard<'static, T>;
 impl<'queue, T: Eq + Hash + Clone> Guard<'queue, T> {
     pub(super) fn new(queue: Cow<'queue, Queue<T>>, started: Started<T>) -> Self {
         let Started { item, slot, priority } = started;
-        Guard { queue, slot, priority, item, last_step: LastStep::Nothing }
+        Guard { queue, slot, priority, item, last_step: LastStep::RetryUnlessForgotten }
     }
 
     /// Ends the processing after a success, and forgets earlier failures.
@@ -44,6 +43,11 @@ impl<'queue, T: Eq + Hash + Clone> Guard<'queue, T> {
     /// back of its flow if the delay is zero. Use this for periodic work.
     pub fn finish_ok_and_requeue_after(mut self, delay: Duration) {
         self.last_step = LastStep::ForgetAndAddAfter(delay);
+    }
+
+    /// Ends the processing without a retry, and keeps the count of failures for the next add of the item.
+    pub fn finish_without_retry(mut self) {
+        self.last_step = LastStep::Nothing;
     }
 
     /// Ends the processing after a failure, and adds the item again with a rate limit.
@@ -133,7 +137,8 @@ impl<T: Eq + Hash + Clone> Deref for Guard<'_, T> {
 
 impl<T: Eq + Hash + Clone> Drop for Guard<'_, T> {
     fn drop(&mut self) {
-        if matches!(self.last_step, LastStep::Nothing) && std::thread::panicking() {
+        // A worker that panics after `forget` has not decided to give up.
+        if matches!(self.last_step, LastStep::RetryUnlessForgotten) && std::thread::panicking() {
             self.last_step = LastStep::AddRateLimited;
         }
         self.queue.finish(self.slot, self.last_step, self.priority);

@@ -85,11 +85,9 @@ fn stress(queue: &Queue<usize>, retry_one_in: usize) {
         (0..10).for_each(|_| _ = scope.spawn(work));
         let producers: Vec<_> = (0..8).map(|producer| scope.spawn(move || produce(producer))).collect();
         producers.into_iter().for_each(|producer| producer.join().unwrap());
-        // The shutdown drops delayed items, so wait until all of them are due.
-        while queue.metrics().waiting > 0 {
-            thread::yield_now();
-        }
-        assert_eq!(queue.shut_down_with_drain_timeout(DEADLINE), Drain::Complete);
+        // The shutdown would drop delayed items and retries.
+        assert!(queue.wait_until_idle(DEADLINE));
+        assert_eq!(queue.shut_down_with_drain_timeout(DEADLINE), Drain::Complete { dropped: 0 });
         queue.add(usize::MAX); // Ignored; a worker would index out of bounds.
     });
     for item in 0..ITEMS {
@@ -216,8 +214,9 @@ fn q1_follower_replaces_a_timekeeper_that_wakes_itself() {
     thread::scope(|scope| {
         for _ in 0..2 {
             scope.spawn(|| {
-                let _guard = queue.get().unwrap();
+                let guard = queue.get().unwrap();
                 inside.wait(); // Keep the guard until both threads have an item.
+                guard.finish_ok();
             });
         }
     });
@@ -291,7 +290,7 @@ fn kubernetes_101928_drain_waits_for_queued_and_running_items() {
         wait_until(&queue, |state| state.drainers == 1);
         finished.fetch_add(1, Ordering::SeqCst);
         in_flight.finish_ok();
-        assert_eq!(drain.join().unwrap(), (Drain::Complete, 4));
+        assert_eq!(drain.join().unwrap(), (Drain::Complete { dropped: 0 }, 4));
     });
 }
 
@@ -305,12 +304,12 @@ fn kubernetes_101928_shut_down_during_a_drain_wins() {
         let drain = scope.spawn(|| queue.shut_down_with_drain());
         wait_until(&queue, |state| state.drainers == 1);
         queue.shut_down();
-        assert_eq!(drain.join().unwrap(), Drain::Interrupted);
+        assert_eq!(drain.join().unwrap(), Drain::Interrupted { ready: 0, processing: 1, dropped: 0 });
     });
     assert_eq!(queue.lock().drainers, 0);
     // The earlier `shut_down` must not interrupt a drain that starts after it.
     let again = queue.shut_down_with_drain_timeout(Duration::ZERO);
-    assert_eq!(again, Drain::TimedOut { ready: 0, processing: 1 });
+    assert_eq!(again, Drain::TimedOut { ready: 0, processing: 1, dropped: 0 });
 }
 
 #[test]
@@ -321,7 +320,7 @@ fn q1_dropping_the_last_item_ends_a_drain() {
         let drain = scope.spawn(|| queue.shut_down_with_drain());
         wait_until(&queue, |state| state.drainers == 1);
         queue.retain(|_| false);
-        assert_eq!(drain.join().unwrap(), Drain::Complete);
+        assert_eq!(drain.join().unwrap(), Drain::Complete { dropped: 0 });
     });
 }
 
@@ -334,9 +333,13 @@ fn kubernetes_119554_every_drainer_wakes() {
         let drains: Vec<_> = (0..3).map(|_| scope.spawn(|| queue.shut_down_with_drain())).collect();
         wait_until(&queue, |state| state.drainers == 3);
         guard.finish_ok();
-        assert!(drains.into_iter().all(|drain| drain.join().unwrap() == Drain::Complete));
+        assert!(drains.into_iter().all(|drain| drain.join().unwrap() == Drain::Complete { dropped: 0 }));
     });
-    assert_eq!(queue.shut_down_with_drain(), Drain::Complete, "and one that comes late does not wait");
+    assert_eq!(
+        queue.shut_down_with_drain(),
+        Drain::Complete { dropped: 0 },
+        "and one that comes late does not wait"
+    );
 }
 
 #[test]
@@ -345,7 +348,7 @@ fn kubernetes_101928_a_drain_has_a_deadline() {
     (0..3).for_each(|item| queue.add(item));
     let _stuck = queue.get();
     let drain = queue.shut_down_with_drain_timeout(Duration::from_millis(1));
-    assert_eq!(drain, Drain::TimedOut { ready: 2, processing: 1 });
+    assert_eq!(drain, Drain::TimedOut { ready: 2, processing: 1, dropped: 0 });
 }
 
 /// client-go: `TestQueueDrainageUsingShutDownWithDrainWithDirtyItem`.
@@ -358,13 +361,15 @@ fn q1_drain_waits_for_items_added_while_processing() {
     thread::scope(|scope| {
         let drain = scope.spawn(|| queue.shut_down_with_drain());
         wait_until(&queue, |state| state.drainers == 1);
-        assert!(queue.get().is_none(), "nothing is ready at the moment");
-        drop(guard);
-        let again = queue.get().unwrap();
-        assert_eq!(queue.lock().drainers, 1);
-        again.finish_ok();
+        // One getter must stay for the second processing, and the others must then be told to leave.
+        let getters: Vec<_> = (0..3).map(|_| scope.spawn(|| queue.get_owned())).collect();
+        wait_until(&queue, |state| sleeping_getters(state) == (3, 0));
+        guard.finish_ok();
+        let mut again: Vec<_> = getters.into_iter().filter_map(|getter| getter.join().unwrap()).collect();
+        assert_eq!((again.len(), queue.lock().drainers), (1, 1));
+        again.remove(0).finish_ok();
         assert!(queue.get().is_none());
-        assert_eq!(drain.join().unwrap(), Drain::Complete);
+        assert_eq!(drain.join().unwrap(), Drain::Complete { dropped: 0 });
     });
 }
 
@@ -399,7 +404,8 @@ fn q1_guard_methods_finish_or_retry_the_item() {
         (metrics.depth, metrics.waiting, queue.num_requeues(&"item"))
     };
     assert_eq!(after(|guard| guard.finish_ok()), (0, 0, 0));
-    assert_eq!(after(|guard| drop(guard)), (0, 0, 1), "done, and the failure stays known");
+    assert_eq!(after(|guard| guard.finish_without_retry()), (0, 0, 1));
+    assert_eq!(after(|guard| drop(guard)), (0, 1, 2));
     assert_eq!(after(|guard| guard.retry()), (0, 1, 2));
     assert_eq!(after(|guard| guard.requeue_after(Duration::ZERO)), (1, 0, 1));
     assert_eq!(after(|guard| guard.requeue_after(HOUR)), (0, 1, 1));
@@ -447,7 +453,7 @@ fn q1_retry_during_shutdown_only_finishes_the_item() {
     delayed.requeue_after(HOUR);
     periodic.finish_ok_and_requeue_after(HOUR);
     assert_eq!(queue.items_len(), 0);
-    assert_eq!(queue.shut_down_with_drain(), Drain::Complete);
+    assert_eq!(queue.shut_down_with_drain(), Drain::Complete { dropped: 3 });
 }
 
 /// An item whose `clone` panics while the queue is locked.
@@ -474,7 +480,7 @@ fn q1_queue_works_after_a_poisoned_lock() {
     assert!(queue.shared.state.is_poisoned());
     FRAGILE_BREAKS.store(false, Ordering::SeqCst);
     queue.get().unwrap().finish_ok();
-    assert_eq!(queue.shut_down_with_drain(), Drain::Complete);
+    assert_eq!(queue.shut_down_with_drain(), Drain::Complete { dropped: 0 });
 }
 
 #[test]
@@ -492,7 +498,7 @@ fn q1_panic_in_eq_leaves_the_queue_consistent() {
     let queue = manual();
     queue.add_rate_limited(Incomparable);
     queue.advance(HOUR / 2);
-    drop(queue.try_get().unwrap());
+    queue.try_get().unwrap().finish_without_retry();
     // The item has left the queue, but its requeue count is still stored. `add` looks up that count, which calls `eq`
     // and panics.
     assert!(catch_unwind(AssertUnwindSafe(|| queue.add(Incomparable))).is_err());
@@ -504,8 +510,8 @@ fn f2_delayed_item_waits_in_its_flow() {
     let queue = manual();
     queue.add_to_flow("first", 1);
     queue.add_to_flow("second", 1);
-    queue.add_after_to_flow("delayed", HOUR, 1);
-    queue.add_rate_limited_to_flow("limited", 1);
+    queue.add_with("delayed", AddOptions { flow: 1, delay: Delay::For(HOUR), ..AddOptions::default() });
+    queue.add_with("limited", AddOptions { flow: 1, delay: Delay::RateLimited, ..AddOptions::default() });
     queue.advance(HOUR);
     let items: Vec<_> = std::iter::from_fn(|| queue.try_get().map(|item| *item)).collect();
     assert_eq!(items, ["first", "second", "limited", "delayed"]);
@@ -516,7 +522,7 @@ fn q4_delays_work_without_timing_metrics() {
     let queue = Queue::new(Config { timing: false, ..Config::default() });
     let start = Instant::now();
     queue.add_after("item", Duration::from_millis(2));
-    assert_eq!(*queue.get().unwrap(), "item");
+    queue.get().unwrap().finish_ok();
     assert!(start.elapsed() >= Duration::from_millis(2));
     let metrics = queue.metrics();
     assert_eq!((metrics.adds_total, metrics.queue_duration_seconds.count()), (1, 0));
@@ -660,4 +666,21 @@ fn capped_delays_do_not_double_the_back_off() {
         delays.push(delay);
     }
     assert_eq!(delays, [1, 2, 3, 3, 3, 4, 8]);
+}
+
+#[test]
+fn q1_cancelled_futures_leave_no_waker() {
+    let queue = Queue::<u32>::default();
+    queue.add_after(1, HOUR);
+    let mut context = std::task::Context::from_waker(Waker::noop());
+    {
+        let mut get = std::pin::pin!(queue.get_async(|_| std::future::pending::<()>()));
+        let mut idle = std::pin::pin!(queue.wait_until_idle_async(std::future::pending::<()>()));
+        for _ in 0..2 {
+            assert!(get.as_mut().poll(&mut context).is_pending());
+            assert!(idle.as_mut().poll(&mut context).is_pending());
+        }
+        assert!(queue.lock().has_waiters());
+    }
+    assert!(!queue.lock().has_waiters());
 }
