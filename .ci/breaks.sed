@@ -9,3 +9,5 @@ s/\bgc_core::journal\b/gc_journal::journal/g
 s/\bgc_core::api\b/gc_core/g
 # `gc-daemon/contrib/gctest` is now `gc-daemon.invalid/gctest`.
 s|"gc-daemon/contrib/gctest|"gc-daemon.invalid/gctest|g
+# Write `matches!(drain, Drain::Complete { .. })` instead of comparing with `Drain::Complete`.
+s/\bassert_eq!\((\w+), Drain::Complete\)/assert!(matches!(\1, Drain::Complete { .. }))/g

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::Uid;
+use crate::extensible::Extensible;
 
 /// Identifies a watch. The caller assigns one number to each resource that it watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -10,6 +11,7 @@ use crate::Uid;
 pub struct SourceId(pub u16);
 
 /// The API group of an apiVersion. It is empty for the core group.
+#[doc(hidden)]
 pub fn group_of(api_version: &str) -> &str {
     api_version.split_once('/').map_or("", |(group, _)| group)
 }
@@ -39,6 +41,7 @@ pub struct Coordinate {
 
 impl Coordinate {
     /// Whether both coordinates identify the same object. The version in `api_version` may differ.
+    #[doc(hidden)]
     pub fn is_same_object(&self, other: &Coordinate) -> bool {
         self.uid == other.uid
             && self.kind == other.kind
@@ -71,6 +74,7 @@ fn quoted(text: &str) -> String {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(rename_all = "camelCase"))]
+#[doc(hidden)]
 pub struct Unobserved {
     /// The coordinate at which the graph expects the owner. Some dependents may refer to the owner by other
     /// coordinates.
@@ -149,6 +153,7 @@ impl<T> OwnerReference<T> {
 
     /// Converts the four string fields, in declaration order.
     #[inline]
+    #[doc(hidden)]
     pub fn map<'a, U>(&'a self, mut convert: impl FnMut(&'a T) -> U) -> OwnerReference<U> {
         OwnerReference {
             api_version: convert(&self.api_version),
@@ -162,6 +167,8 @@ impl<T> OwnerReference<T> {
 }
 
 /// An object as reported by a list or watch. All data is borrowed, so creating an `Observation` allocates nothing.
+///
+/// Later versions can add fields, so a literal must end with `..Observation::new(…)`.
 #[derive(Clone, Copy, Debug)]
 pub struct Observation<'a> {
     /// The watch that reported the object.
@@ -190,6 +197,8 @@ pub struct Observation<'a> {
     /// Whether some of the metadata could not be read. Such an object blocks the deletion of its owners, and is
     /// never deleted by the garbage collector.
     pub is_malformed: bool,
+    #[doc(hidden)]
+    pub _extensible: Extensible,
 }
 
 impl<'a> Observation<'a> {
@@ -225,6 +234,7 @@ impl<'a> Observation<'a> {
             has_orphan_finalizer: false,
             owner_references: &[],
             is_malformed: false,
+            _extensible: Extensible,
         }
     }
 
@@ -264,7 +274,8 @@ pub enum Effect {
 }
 
 /// An owner reference that is invalid because the owner is namespaced and the dependent is not in that namespace.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct InvalidOwnerReference {
     /// The object whose reference is invalid.
     pub dependent: Coordinate,

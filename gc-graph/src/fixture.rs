@@ -329,6 +329,7 @@ impl Object {
             has_orphan_finalizer: has("orphan"),
             owner_references: &owners,
             is_malformed: self.is_malformed,
+            _extensible: crate::extensible::Extensible,
         })
     }
 }

@@ -149,6 +149,7 @@ impl Graph {
     }
 
     /// Restores the state of a virtual or absent owner from a snapshot that was taken with [`Graph::unobserved`].
+    #[doc(hidden)]
     pub fn restore_unobserved(&mut self, owner: &Unobserved) {
         let Unobserved { coordinate, proof_time, is_absent, was_observed } = owner;
         let Some(index) = self.store.find_with(&coordinate.uid, VIRTUAL) else { return };
@@ -173,6 +174,7 @@ impl Graph {
 
     /// Sets the time that is stored with each proof of absence from now on, and that [`Graph::absent_since`] returns.
     /// The unit is up to the caller, but 0 is reserved for "no proof".
+    #[doc(hidden)]
     pub fn set_proof_time(&mut self, proof_time: u32) {
         self.proof_time = proof_time;
     }
@@ -676,11 +678,13 @@ struct OldReferences {
 /// Tracks which source reported each node, to find the objects that are missing from a new list.
 impl Graph {
     /// The number of observed nodes that belong to this source.
+    #[doc(hidden)]
     pub fn source_len(&self, source: SourceId) -> usize {
         self.sources.get(usize::from(source.0)).map_or(0, |state| state.nodes as usize)
     }
 
     /// Whether a list of this source has ended, at least for some namespaces.
+    #[doc(hidden)]
     pub fn was_listed(&self, source: SourceId) -> bool {
         self.sources.get(usize::from(source.0)).is_some_and(|state| state.was_listed)
     }
@@ -691,6 +695,7 @@ impl Graph {
     }
 
     /// Restores a node of [`Graph::unlisted`] from a snapshot: the list in progress has not shown the object yet.
+    #[doc(hidden)]
     pub fn restore_unlisted(&mut self, uid: &Uid) {
         let Some(index) = self.store.find(uid.as_ref()) else { return };
         if self.store.is(index, VIRTUAL | ABSENT) || !self.is_seen(index) {
@@ -720,6 +725,7 @@ impl Graph {
     }
 
     /// The nodes that [`Graph::end_list`] would remove now.
+    #[doc(hidden)]
     pub fn unlisted(&self, source: SourceId) -> impl Iterator<Item = Node<'_>> {
         let state = self.sources.get(usize::from(source.0));
         let is_any_missing = state.is_some_and(|state| state.listing && state.seen != state.nodes);
@@ -736,6 +742,7 @@ impl Graph {
 
     /// Like [`Graph::end_list`], but removes nodes only in the namespaces for which `is_complete` returns true. The
     /// list stays in progress.
+    #[doc(hidden)]
     pub fn delete_unlisted(
         &mut self,
         source: SourceId,

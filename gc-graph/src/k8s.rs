@@ -8,7 +8,9 @@ macro_rules! conversions {
             use $k8s_openapi::apimachinery::pkg::apis::meta::v1;
 
             use crate::change::{Observation, OwnerReference, OwnerReferenceRef, SourceId};
+            use crate::extensible::Extensible;
             use crate::metadata::Metadata;
+            use crate::policy::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 
             impl Metadata for v1::ObjectMeta {
                 fn with_observation(
@@ -29,10 +31,11 @@ macro_rules! conversions {
                         uid: self.uid.as_deref().unwrap_or_default(),
                         resource_version: self.resource_version.as_deref().unwrap_or_default(),
                         being_deleted: self.deletion_timestamp.is_some(),
-                        has_foreground_finalizer: finalizers.iter().any(|name| name == "foregroundDeletion"),
-                        has_orphan_finalizer: finalizers.iter().any(|name| name == "orphan"),
+                        has_foreground_finalizer: finalizers.iter().any(|name| name == FOREGROUND_FINALIZER),
+                        has_orphan_finalizer: finalizers.iter().any(|name| name == ORPHAN_FINALIZER),
                         owner_references: &references,
                         is_malformed: false,
+                        _extensible: Extensible,
                     });
                 }
             }

@@ -1,3 +1,17 @@
+//! The ownership graph of Kubernetes objects, for tools that ask about deletions, and for garbage collectors.
+//!
+//! | To | Call |
+//! |---|---|
+//! | fill the graph from a watch | [`Graph::observe_metadata`], [`Graph::delete_metadata`], and around each list [`Graph::begin_list`] and [`Graph::end_list`] |
+//! | ask what goes with an object | [`Graph::deleted_with`] |
+//! | ask what keeps it | [`Graph::kept_by`] |
+//! | ask what its deletion waits for | [`Graph::blocking_chain`] |
+//! | walk the graph | [`Graph::get`], [`Node::owners`], [`Node::dependents`] |
+//! | build a collector | [`Effect`], [`verdict()`] |
+//!
+// The first definition of a link counts. The README's own lead to files, which rustdoc does not show.
+//! [collector]: #the-code-of-the-collector
+//!
 #![doc = include_str!("../README.md")]
 //!
 //! # Behaviour
@@ -105,16 +119,17 @@
 //! `From` in both directions between [`OwnerReference`] and the type in that version of k8s-openapi. They also
 //! implement [`Metadata`] for its `ObjectMeta`, which [`Graph::observe_metadata`] and [`Graph::delete_metadata`] take.
 //!
-//! # The code of the loop
+//! # The code of the collector
 //!
-//! This is `examples/collector/collector.rs`. [A complete loop](#a-complete-loop) has its rules and limits.
+//! This is `examples/kube/collector.rs`. [A complete collector](#a-complete-collector) has its rules and limits.
 //!
-#![doc = concat!("```\n", include_str!("../examples/collector/collector.rs"), "```")]
+#![doc = concat!("```ignore\n", include_str!("../examples/kube/collector.rs"), "```")]
 #![forbid(unsafe_code)]
 
 mod change;
 mod cycles;
 mod dot;
+mod extensible;
 #[cfg(any(test, feature = "fixture"))]
 pub mod fixture;
 mod graph;
@@ -123,6 +138,7 @@ mod k8s;
 mod metadata;
 mod node;
 mod pages;
+mod policy;
 mod query;
 mod references;
 mod slab;
@@ -131,6 +147,7 @@ mod store;
 mod tests;
 mod texts;
 mod uid;
+mod verdict;
 
 pub use change::{
     Coordinate, Effect, InvalidOwnerReference, Observation, OwnerReference, OwnerReferenceRef, SourceId,
@@ -139,7 +156,9 @@ pub use change::{
 pub use graph::Graph;
 pub use metadata::Metadata;
 pub use node::{Node, OwnerState};
+pub use policy::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, Propagation, policy_of_finalizers};
 pub use query::{BLOCKING_CHAIN_LIMIT, BlockingChain, BlockingStep};
 #[cfg(any(test, feature = "fixture"))]
 pub use store::edges_read;
 pub use uid::Uid;
+pub use verdict::{Class, Facts, Verdict, verdict};

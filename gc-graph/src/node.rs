@@ -123,12 +123,14 @@ impl<'g> Node<'g> {
 
     /// Whether the object has the finalizer `orphan` or `foregroundDeletion` but is not being deleted. The finalizer
     /// then decides the propagation policy of a later deletion.
+    #[doc(hidden)]
     pub fn has_policy_finalizer(self) -> bool {
         self.store.is(self.index, HAS_POLICY_FINALIZER)
     }
 
     /// Whether two watches report the object under two kinds, like an OpenShift Namespace, which is also a Project. The
     /// node keeps the kind that was observed first, and takes its state from the latest event of either watch.
+    #[doc(hidden)]
     pub fn has_two_kinds(self) -> bool {
         self.store.is(self.index, TWO_KINDS)
     }
@@ -173,6 +175,7 @@ impl<'g> Node<'g> {
 
     /// Like [`Node::owner_states`], but yields only the apiVersion, kind and name of each reference. The strings are
     /// borrowed, because an object may have 10,000 references.
+    #[doc(hidden)]
     pub fn named_owners(self) -> impl Iterator<Item = ([&'g str; 3], OwnerState<'g>)> + 'g {
         let store = self.store;
         store.references(self.index).map(move |edge| (store.owner_in_reference(edge), self.owner_state(edge)))
@@ -188,6 +191,7 @@ impl<'g> Node<'g> {
 
     /// Yields one item per owner reference: the owner if it is in foreground deletion and the reference blocks it,
     /// otherwise `None`. The `None` items let the caller count and limit the references that it examines.
+    #[doc(hidden)]
     pub fn blocked_owners(self) -> impl Iterator<Item = Option<Node<'g>>> + 'g {
         let store = self.store;
         store.references(self.index).map(move |edge| {
@@ -200,6 +204,7 @@ impl<'g> Node<'g> {
 
     /// Whether an owner reference with `api_version`, `kind` and `name` resolves to this object. `namespace` is the
     /// namespace of the dependent. Only the API group of `api_version` is compared, not the version.
+    #[doc(hidden)]
     pub fn is_found_by(self, [api_version, kind, name]: [&str; 3], namespace: &str) -> bool {
         self.kind() == kind
             && self.store.has_name(self.index, name)
@@ -220,12 +225,14 @@ impl<'g> Node<'g> {
 
     /// Like [`Node::dependents`], but if this object is namespaced, skips dependents in other namespaces. Their
     /// references are invalid and must not affect its deletion. Cluster-scoped dependents are not skipped.
+    #[doc(hidden)]
     pub fn local_dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
         let namespace = self.namespace();
         self.dependents().filter(move |it| namespace.is_empty() || ["", namespace].contains(&it.namespace()))
     }
 
     /// The number of owner references that point to this node. One dependent can have several.
+    #[doc(hidden)]
     pub fn incoming_references_len(self) -> usize {
         let counted = self.store.reference_counts(self.index).map(|it| it.references as usize);
         counted.unwrap_or_else(|| self.store.references_to(self.index).count())
@@ -233,6 +240,7 @@ impl<'g> Node<'g> {
 
     /// For a virtual node, the apiVersion and kind of each incoming reference that does not match the node's
     /// coordinate. The strings are borrowed, because a tenant can create millions of such references.
+    #[doc(hidden)]
     pub fn other_kinds(self) -> impl Iterator<Item = [&'g str; 2]> + 'g {
         let store = self.store;
         self.references_to_check().filter(move |edge| store.is_mismatched(*edge)).map(move |edge| {
@@ -278,6 +286,7 @@ impl<'g> Node<'g> {
 
     /// Whether this node is blocked by an *idle* dependent: one that is not being deleted yet. For a node in foreground
     /// deletion, this takes constant time.
+    #[doc(hidden)]
     pub fn has_idle_blocking_dependents(self) -> bool {
         match self.store.reference_counts(self.index) {
             Some(counts) => counts.idle > 0,

@@ -19,6 +19,7 @@ pub const BLOCKING_CHAIN_LIMIT: usize = 10_000;
 
 /// The objects that block the deletion of a stuck node; see [`Graph::blocking_chain`].
 #[derive(Clone, Debug, Default)]
+#[non_exhaustive]
 pub struct BlockingChain<'g> {
     /// The stuck node, then its blocking dependents, then theirs, and so on.
     pub steps: Vec<BlockingStep<'g>>,
@@ -28,6 +29,7 @@ pub struct BlockingChain<'g> {
 
 /// One node of a [`BlockingChain`].
 #[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
 pub struct BlockingStep<'g> {
     /// The node.
     pub node: Node<'g>,
@@ -66,6 +68,7 @@ impl Graph {
     }
 
     /// Number of virtual nodes.
+    #[doc(hidden)]
     pub fn virtual_len(&self) -> usize {
         self.store.virtual_len
     }
@@ -76,17 +79,20 @@ impl Graph {
     }
 
     /// Like [`Graph::get`], for the text of a UID. It never allocates.
+    #[doc(hidden)]
     pub fn get_by_text(&self, uid: &str) -> Option<Node<'_>> {
         self.find_present(UidRef::new(uid)).map(|index| Node::new(&self.store, index))
     }
 
     /// Number of malformed nodes.
+    #[doc(hidden)]
     pub fn malformed_len(&self) -> usize {
         self.store.malformed_len
     }
 
     /// The time at which exactly this coordinate was proved absent; see [`Graph::set_proof_time`]. `None` if the
     /// node is not absent. The graph keeps a proof only while an owner reference has the object's UID.
+    #[doc(hidden)]
     pub fn absent_since(&self, coordinate: &Coordinate) -> Option<u32> {
         let index = self.store.find_with(&coordinate.uid, ABSENT)?;
         let is_same = self.store.is_at(index, coordinate.typed_name(), &coordinate.namespace);
@@ -95,6 +101,7 @@ impl Graph {
 
     /// Like [`Graph::absent_since`], but accepts a proof for any version of the object's API group. The proof is
     /// returned even if a new dependent has made the absent node virtual again.
+    #[doc(hidden)]
     pub fn absent_since_in_any_version(&self, coordinate: &Coordinate) -> Option<u32> {
         let index = self.store.find_with(&coordinate.uid, VIRTUAL | ABSENT)?;
         let (node, namespace) = (Node::new(&self.store, index), &coordinate.namespace);
@@ -104,6 +111,7 @@ impl Graph {
 
     /// The virtual and absent owners. Together with the observed objects, they are enough to rebuild the graph; see
     /// [`Graph::restore_unobserved`].
+    #[doc(hidden)]
     pub fn unobserved(&self) -> impl Iterator<Item = Unobserved> {
         let unobserved = self.store.indexes().filter(|index| self.store.is(*index, VIRTUAL | ABSENT));
         unobserved.map(|index| Unobserved {
@@ -116,6 +124,7 @@ impl Graph {
 
     /// Whether `owner` has never been observed since the first reference to it was added. If such an owner is absent,
     /// it was probably gone before its dependents appeared.
+    #[doc(hidden)]
     pub fn was_never_observed(&self, owner: &Uid) -> bool {
         self.store.find_with(owner, NEVER_OBSERVED).is_some()
     }
@@ -134,6 +143,7 @@ impl Graph {
 
     /// The UIDs of all owners that have this API group and kind, in any version. Includes virtual and absent owners.
     /// Scans all nodes.
+    #[doc(hidden)]
     pub fn owners_of_kind(&self, group: &str, kind: &str) -> impl Iterator<Item = Uid> {
         let owners =
             self.store.indexes().map(|index| Node::new(&self.store, index)).filter(|it| it.has_dependents());
@@ -141,6 +151,7 @@ impl Graph {
     }
 
     /// Whether any owner reference has this UID. The owner may be absent.
+    #[doc(hidden)]
     pub fn is_owner(&self, uid: &Uid) -> bool {
         self.store.find(uid.as_ref()).is_some_and(|index| Node::new(&self.store, index).has_dependents())
     }
@@ -148,6 +159,43 @@ impl Graph {
     /// The nodes that have no owner in the graph, ignoring self-references.
     pub fn roots(&self) -> impl Iterator<Item = Node<'_>> {
         self.nodes().filter(|node| node.owners().all(|owner| owner == *node))
+    }
+
+    /// The objects that go with this one if it is deleted with Background or Foreground: its dependents that no other
+    /// owner keeps, their dependents, and so on. Empty if the UID is not in the graph, or if the object is already
+    /// being deleted with Orphan.
+    ///
+    /// Where the graph cannot tell, the answer names too many. It assumes that an owner that no watch has shown is
+    /// absent, and that an object with the finalizer `orphan` takes its dependents along, until its deletion has begun.
+    /// It follows only owner references, so it lacks the contents of a namespace, for example.
+    pub fn deleted_with(&self, uid: &Uid) -> Vec<Node<'_>> {
+        let Some(owner) = self.get(uid).filter(|owner| !owner.is_orphaning()) else { return Vec::new() };
+        // The namespace of a virtual owner is only a guess.
+        let namespace = if owner.is_virtual() { "" } else { owner.namespace() };
+        let is_possible = |dependent| ["", self.store.namespace(dependent)].contains(&namespace);
+        let deleted = HashSet::from([owner.index()]);
+        let mut nodes = Vec::new();
+        self.cascade_of(&[owner.index()], deleted, is_possible, usize::MAX, |node| nodes.push(node));
+        nodes
+    }
+
+    /// The owners that keep this object from being collected, each once: those that exist and are not in foreground
+    /// deletion, and [virtual](Node::is_virtual) ones, which may exist. Empty if the UID is not in the graph.
+    ///
+    /// An object without owner references is never collected, although no owner keeps it.
+    pub fn kept_by(&self, uid: &Uid) -> Vec<Node<'_>> {
+        let Some(dependent) = self.get(uid) else { return Vec::new() };
+        let mut found = HashSet::new();
+        let mut owners = Vec::new();
+        for edge in self.store.references(dependent.index()) {
+            let owner = self.store.edge(edge).owner;
+            let may_exist = owner != NONE && self.store.is(owner, VIRTUAL);
+            let keeps = may_exist || self.keeps_dependent(edge);
+            if keeps && found.insert(owner) {
+                owners.push(Node::new(&self.store, owner));
+            }
+        }
+        owners
     }
 
     /// The objects that block a node in foreground deletion: its blocking dependents, their blocking dependents, and so
@@ -189,6 +237,7 @@ impl Graph {
     ///
     /// `namespace` is the namespace of `owner`. If it is not empty, direct dependents in other namespaces are skipped,
     /// because their references cannot resolve to `owner`.
+    #[doc(hidden)]
     pub fn cascade<'g>(
         &'g self,
         owner: &Uid,
@@ -206,6 +255,7 @@ impl Graph {
     ///
     /// `is_absent` says whether a virtual owner counts as absent. The graph cannot always tell: the node of a missing
     /// owner stays virtual while some object refers to it by a wrong coordinate.
+    #[doc(hidden)]
     pub fn cascade_of_never_observed<'g>(
         &'g self,
         namespace: &str,
@@ -223,6 +273,7 @@ impl Graph {
     }
 
     /// Like [`Graph::cascade`], for several owners in any namespace. The owners may still exist.
+    #[doc(hidden)]
     pub fn cascade_of_owners<'g, 'u>(
         &'g self,
         owners: impl IntoIterator<Item = &'u Uid>,
@@ -308,6 +359,7 @@ impl Graph {
 
     /// An estimate of the memory that the graph uses, in bytes. It omits the text of interned strings: namespaces,
     /// kinds, and the names in owner references that do not match their owners.
+    #[doc(hidden)]
     pub fn memory_bytes(&self) -> usize {
         self.store.memory_bytes()
     }

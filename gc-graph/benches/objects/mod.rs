@@ -79,18 +79,16 @@ impl Object {
     ) -> Observation<'a> {
         let is_owner = self.owner.is_none();
         Observation {
-            source: SourceId(u16::from(is_owner)),
-            api_version: if is_owner { "apps/v1" } else { "v1" },
-            kind: if is_owner { "ReplicaSet" } else { "Pod" },
-            namespace: text(&self.namespace),
-            name: text(&self.name),
-            uid: text(&self.uid),
             resource_version: version,
-            being_deleted: false,
-            has_foreground_finalizer: false,
-            has_orphan_finalizer: false,
             owner_references,
-            is_malformed: false,
+            ..Observation::new(
+                SourceId(u16::from(is_owner)),
+                if is_owner { "apps/v1" } else { "v1" },
+                if is_owner { "ReplicaSet" } else { "Pod" },
+                text(&self.namespace),
+                text(&self.name),
+                text(&self.uid),
+            )
         }
     }
 }

@@ -134,16 +134,8 @@ const OWNER: OwnerReferenceRef<'static> = OwnerReferenceRef {
 };
 
 const OBSERVATION: Observation<'static> = Observation {
-    source: SourceId(0),
-    api_version: "v1",
-    kind: "ConfigMap",
-    namespace: "ns",
-    name: "a",
-    uid: "a",
     resource_version: "1",
     being_deleted: true,
     has_foreground_finalizer: true,
-    has_orphan_finalizer: false,
-    owner_references: &[],
-    is_malformed: false,
+    ..Observation::new(SourceId(0), "v1", "ConfigMap", "ns", "a", "a")
 };

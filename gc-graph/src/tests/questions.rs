@@ -151,6 +151,43 @@ fn r5_g11_cascade_excludes_objects_with_other_owners() {
     assert_eq!(cascade(1), ("a".into(), false));
 }
 
+const SHARED: &str = "
+    cm/o @ns owners=[cm/a-a]
+    cm/other @ns
+    cm/waiting @ns finalizers=[foreground] deleting
+    cm/orphaning @ns finalizers=[orphan] deleting
+    cm/a @ns owners=[cm/o, cm/waiting]
+    cm/a-a @ns owners=[cm/a]
+    cm/unsure @ns owners=[cm/o, cm/nobody]
+    cm/kept @ns owners=[cm/o, cm/other, cm/other, cm/gone]
+    cm/orphaned @ns owners=[cm/o, cm/orphaning]
+    cm/only-orphaned @ns owners=[cm/orphaning]
+    cm/foreign @elsewhere owners=[cm/o]
+    cm/here @ns owners=[node/unseen]
+    cm/there @elsewhere owners=[node/unseen]
+    vdelete cm/gone @ns";
+
+#[test]
+fn g11_deleted_with_spares_what_others_keep() {
+    let graph = world(SHARED);
+    let deleted_with = |uid: &str| {
+        let mut nodes = graph.deleted_with(&uid.into());
+        nodes.sort_by_key(|node| node.name());
+        names(nodes.into_iter())
+    };
+    assert_eq!(deleted_with("o"), "a a-a unsure");
+    assert_eq!(deleted_with("unseen"), "here there");
+    assert_eq!(["other", "orphaning", "unknown"].map(deleted_with), [""; 3]);
+}
+
+#[test]
+fn g11_kept_by_names_owners_that_may_exist() {
+    let graph = world(SHARED);
+    let kept_by = |uid: &str| names(graph.kept_by(&uid.into()).into_iter());
+    assert_eq!(["a", "unsure", "kept", "orphaned"].map(kept_by), ["o", "o nobody", "o other", "o orphaning"]);
+    assert_eq!(["foreign", "other", "unknown"].map(kept_by), [""; 3]);
+}
+
 #[test]
 fn r5_cascade_of_owners_counts_every_reference() {
     let graph = world("cm/o @ns\ncm/a @ns owners=[cm/o]\ncm/b @ns owners=[cm/o, cm/a]");

@@ -1,28 +1,29 @@
 //! A pure function that decides whether to keep an object, remove some of its owner references, or delete it.
 
-use gc_api::Propagation;
-use serde::{Deserialize, Serialize};
+use crate::policy::Propagation;
 
-/// The state of the owner that an owner reference points to. The serialized names appear in the journal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The state of the owner that an owner reference points to.
+// The serialized names appear in the journal of gc-daemon.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Class {
     /// The owner exists, and is not in foreground deletion.
-    #[serde(rename = "exists")]
+    #[cfg_attr(feature = "serde", serde(rename = "exists"))]
     Solid,
     /// The owner is proved absent.
-    #[serde(rename = "absent")]
+    #[cfg_attr(feature = "serde", serde(rename = "absent"))]
     Dangling,
     /// The owner is in foreground deletion and waits for its dependents.
-    #[serde(rename = "inForegroundDeletion")]
+    #[cfg_attr(feature = "serde", serde(rename = "inForegroundDeletion"))]
     Waiting,
     /// The owner is being deleted, or was deleted, with the Orphan policy. The dependent is kept and its reference is
     /// removed. This also applies to a dependent that a watch reports late, after the owner's other dependents were
     /// orphaned (kubernetes/kubernetes#131307).
-    #[serde(rename = "orphaned")]
+    #[cfg_attr(feature = "serde", serde(rename = "orphaned"))]
     Orphaned,
 }
 
-/// Everything that the verdict depends on.
+/// Everything that the verdict depends on. It has no default, so that no caller can leave out a fact.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Facts<'a> {
     /// One class for each owner reference of the live object, in order.
@@ -31,7 +32,7 @@ pub struct Facts<'a> {
     pub has_dependents: bool,
     /// Whether a dependent of the object is in foreground deletion. The two may then be in an ownership cycle.
     pub has_dependent_in_foreground_deletion: bool,
-    /// The propagation policy that the finalizers of the live object imply ([`gc_api::policy_of_finalizers`]).
+    /// The propagation policy that the finalizers of the live object imply ([`policy_of_finalizers`](crate::policy_of_finalizers)).
     pub finalizer_policy: Propagation,
 }
 
@@ -55,7 +56,7 @@ pub enum Verdict {
 /// Decides what to do with an object, given the state of its owners.
 ///
 /// ```
-/// use gc_core::{Class, Facts, Propagation, Verdict, verdict};
+/// use gc_graph::{Class, Facts, Propagation, Verdict, verdict};
 ///
 /// let facts = Facts {
 ///     classes: &[Class::Dangling, Class::Solid],
