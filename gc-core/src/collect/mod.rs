@@ -13,9 +13,8 @@ mod patch;
 mod patch_attempt;
 mod reason;
 mod step;
-mod verdict;
 
 pub use delete::DeleteAttempt;
+pub use gc_graph::{Class, Facts, Verdict, verdict};
 pub use orphan::{DependentSearch, FoundDependents, OrphanAttempt, OrphanStep, ReleaseAttempt};
 pub use reason::{FactSource, OwnerFact, Reason};
-pub use verdict::{Class, Facts, Verdict, verdict};

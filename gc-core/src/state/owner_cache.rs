@@ -282,20 +282,7 @@ mod tests {
     use super::*;
     use gc_graph::SourceId;
 
-    const ALIVE: Observation<'_> = Observation {
-        source: SourceId(0),
-        api_version: "",
-        kind: "",
-        namespace: "",
-        name: "o",
-        uid: "u",
-        resource_version: "",
-        being_deleted: false,
-        has_foreground_finalizer: false,
-        has_orphan_finalizer: false,
-        owner_references: &[],
-        is_malformed: false,
-    };
+    const ALIVE: Observation<'_> = Observation::new(SourceId(0), "", "", "", "o", "u");
 
     fn owner(name: &str) -> Coordinate {
         Coordinate { name: name.into(), uid: Uid::new("u"), ..Coordinate::default() }

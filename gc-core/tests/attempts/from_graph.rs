@@ -354,18 +354,9 @@ fn d15_object_listed_under_two_kinds_is_read() {
         ..OwnerReferenceRef::default()
     };
     let seen = Observation {
-        source: SourceId(1),
-        api_version: "example.com/v1",
-        kind: "Widget",
-        namespace: "ns",
-        name: "child",
-        uid: "c",
         resource_version: "7",
-        being_deleted: false,
-        has_foreground_finalizer: false,
-        has_orphan_finalizer: false,
         owner_references: &[owner],
-        is_malformed: false,
+        ..Observation::new(SourceId(1), "example.com/v1", "Widget", "ns", "child", "c")
     };
     world.state.observe(&seen, &mut Vec::new());
     world.attempt("c");

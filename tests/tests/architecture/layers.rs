@@ -174,7 +174,7 @@ fn schedules_or_reports(path: &[String]) -> bool {
 fn audited_files_neither_schedule_nor_report() {
     let rows = table("Auditing one DELETE");
     let files: Vec<&str> = rows.iter().flat_map(|row| quoted(&row[0])).collect();
-    assert!(files.contains(&"gc-core/src/collect/verdict.rs"), "the list of files has moved");
+    assert!(files.contains(&"gc-graph/src/verdict.rs"), "the list of files has moved");
     let mut libraries = BTreeMap::new();
     for file in files {
         let library = libraries.entry(crate_of(file).folder).or_insert_with_key(|folder| library(folder));

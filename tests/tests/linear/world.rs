@@ -245,19 +245,15 @@ impl World {
                 block_owner_deletion: Some(*blocks),
             })
             .collect();
+        let name = name(number);
+        let uid = uid(number);
         let seen = Observation {
-            source: SourceId(0),
-            api_version: "v1",
-            kind: "ConfigMap",
-            namespace: "ns",
-            name: &name(number),
-            uid: &uid(number),
             resource_version: &object.version.to_string(),
             being_deleted: object.being_deleted,
             has_foreground_finalizer: object.finalizers.contains(&FOREGROUND_FINALIZER),
             has_orphan_finalizer: object.finalizers.contains(&ORPHAN_FINALIZER),
             owner_references: &references,
-            is_malformed: false,
+            ..Observation::new(SourceId(0), "v1", "ConfigMap", "ns", &name, &uid)
         };
         if object.is_gone {
             self.state.delete(&seen, &mut self.effects);

@@ -38,6 +38,7 @@ pub use finalizers::{
     CLAIM_FINALIZER, DEFINITION_FINALIZER, FOREGROUND_FINALIZER, NAMESPACE_FINALIZER, ORPHAN_FINALIZER,
     VOLUME_FINALIZER, policy_of_finalizers,
 };
+pub use gc_graph::Propagation;
 pub use gc_graph::{OwnerReference, OwnerReferenceRef};
 pub use kinds::{Kinds, is_possible_name};
 pub use label_selector::LabelSelector;
@@ -56,4 +57,4 @@ pub use resource::{ApiResource, Discovery, NAME_BYTES_MAX, escape_into};
 pub use step::Step;
 pub use terminating::Terminating;
 pub use text::{and_more, list_names, shorten, truncate};
-pub use write::{PatchType, Propagation};
+pub use write::PatchType;

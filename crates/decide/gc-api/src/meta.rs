@@ -204,18 +204,13 @@ impl<'a> MetaRef<'a> {
     /// Converts the metadata to an observation for the graph. `source` identifies the watch that delivered it.
     pub fn observation(&self, source: SourceId, api_version: &'a str, kind: &'a str) -> Observation<'a> {
         Observation {
-            source,
-            api_version,
-            kind,
-            namespace: self.namespace,
-            name: self.name,
-            uid: self.uid,
             resource_version: self.resource_version,
             being_deleted: self.being_deleted,
             has_foreground_finalizer: self.finalizers.contains(&FOREGROUND_FINALIZER),
             has_orphan_finalizer: self.finalizers.contains(&ORPHAN_FINALIZER),
             owner_references: self.owner_references,
             is_malformed: self.malformed.is_some(),
+            ..Observation::new(source, api_version, kind, self.namespace, self.name, self.uid)
         }
     }
 

@@ -102,18 +102,16 @@ impl World {
                     block_owner_deletion: None,
                 });
             let seen = Observation {
-                source: SourceId(0),
-                api_version: text(&object["apiVersion"]),
-                kind: text(&object["kind"]),
-                namespace: text(&metadata["namespace"]),
-                name: text(&metadata["name"]),
-                uid: text(&metadata["uid"]),
                 resource_version: "1",
-                being_deleted: false,
-                has_foreground_finalizer: false,
-                has_orphan_finalizer: false,
                 owner_references: &owners.collect::<Vec<_>>(),
-                is_malformed: false,
+                ..Observation::new(
+                    SourceId(0),
+                    text(&object["apiVersion"]),
+                    text(&object["kind"]),
+                    text(&metadata["namespace"]),
+                    text(&metadata["name"]),
+                    text(&metadata["uid"]),
+                )
             };
             graph.observe(&seen, &mut Vec::new());
             finalizers.push((

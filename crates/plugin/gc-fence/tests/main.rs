@@ -36,18 +36,9 @@ fn graph(object: &str, owner: &str) -> Graph {
     }];
     let [api_version, kind, name] = object.split(' ').collect::<Vec<_>>()[..] else { panic!("{object}") };
     let seen = Observation {
-        source: SourceId(0),
-        api_version,
-        kind,
-        namespace: "shop",
-        name,
-        uid: name,
         resource_version: "1",
-        being_deleted: false,
-        has_foreground_finalizer: false,
-        has_orphan_finalizer: false,
         owner_references: &owners,
-        is_malformed: false,
+        ..Observation::new(SourceId(0), api_version, kind, "shop", name, name)
     };
     let mut graph = Graph::new();
     graph.observe(&seen, &mut Vec::new());

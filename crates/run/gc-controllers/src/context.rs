@@ -125,7 +125,7 @@ impl Context {
                 continue;
             }
             if self.is_stopping() {
-                return;
+                return item.finish_without_retry();
             }
             let key = K::clone(&item);
             if catch_unwind(AssertUnwindSafe(|| process(item))).is_err() {

@@ -77,5 +77,6 @@ fn queue() -> Queue<Uid> {
     let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
     // A watch event can requeue an object before its back-off ends. Such an early retry must not lengthen the back-off,
     // or a tenant could delay the object by causing many events (F2).
-    Queue::new(Config { rate_limiter: RateLimiter::new(limit).ignoring_early_retries(), ..Config::default() })
+    let rate_limiter = RateLimiter::new(limit).ignoring_early_retries().refilling_empty_flows();
+    Queue::new(Config { rate_limiter, ..Config::default() })
 }

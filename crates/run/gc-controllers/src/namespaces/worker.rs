@@ -27,7 +27,9 @@ impl NamespaceController {
         self.context.run_worker(&self.queue, |item| {
             let termination = lock(&self.terminations).get(&*item).cloned();
             let Some(mut termination) = termination else { return item.finish_ok() };
-            let Some((outcome, waits_for)) = self.attempt(&item, &mut termination) else { return };
+            let Some((outcome, waits_for)) = self.attempt(&item, &mut termination) else {
+                return item.finish_without_retry();
+            };
             let name = termination.name().to_owned();
             match outcome {
                 Outcome::Wait(delay, reason) => {

@@ -58,7 +58,7 @@ impl ProtectionController {
     ) -> ProtectionController {
         let back_off = Limit::Exponential { base: Duration::from_millis(5), max: BACK_OFF_MAX };
         let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
-        let rate_limiter = RateLimiter::new(limit).ignoring_early_retries();
+        let rate_limiter = RateLimiter::new(limit).ignoring_early_retries().refilling_empty_flows();
         ProtectionController {
             context: Arc::clone(context),
             controller,

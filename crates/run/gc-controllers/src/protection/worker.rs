@@ -28,7 +28,7 @@ impl ProtectionController {
                 return item.finish_ok();
             }
             match self.attempt(&item) {
-                None => {}
+                None => item.finish_without_retry(),
                 Some(Outcome::Retry(reason)) => {
                     let level =
                         if item.num_requeues() == WARN_AFTER_FAILURES { Level::Warn } else { Level::Debug };

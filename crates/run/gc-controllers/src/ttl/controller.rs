@@ -129,7 +129,7 @@ impl TtlController {
     fn work(&self) {
         self.context.run_worker(&self.queue, |item| {
             let job = Job::clone(&item);
-            let Some(outcome) = self.attempt(&job) else { return };
+            let Some(outcome) = self.attempt(&job) else { return item.finish_without_retry() };
             item.finish_ok();
             self.finish(&job, &outcome);
         });

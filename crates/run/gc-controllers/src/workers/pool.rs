@@ -120,7 +120,7 @@ fn work(shared: &Shared, job: Job) {
         let outcome = match outcome {
             Some(Outcome::Retry(reason)) => Outcome::Retry(with_account_advice(&reason)),
             Some(outcome) => outcome,
-            None => return,
+            None => return item.finish_without_retry(),
         };
         if notes.polls_owner {
             trace!("{}: {outcome}", *item);

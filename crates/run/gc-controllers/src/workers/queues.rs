@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use gc_api::HUGE_OBJECT_THRESHOLD;
 use gc_graph::{Effect, Node, Uid};
+use gc_queue::{AddOptions, Delay};
 use gc_threads::lock;
 use log::debug;
 
@@ -78,11 +79,12 @@ pub(super) fn queue_waiting_write(shared: &Shared) {
 fn queue_rate_limited(shared: &Shared, owner: Uid, flow: u64) {
     let references = lock(&shared.state).graph().get(&owner).map_or(0, Node::incoming_references_len);
     if references < HUGE_OBJECT_THRESHOLD {
-        return shared.to_delete.add_rate_limited_to_flow(owner, flow);
+        let options = AddOptions { flow, delay: Delay::RateLimited, ..AddOptions::default() };
+        return shared.to_delete.add_with(owner, options);
     }
     let references = u32::try_from(references).unwrap_or(u32::MAX);
     let delay = DELAY_PER_REFERENCE.saturating_mul(references).max(RECHECK_DELAY_MIN);
-    shared.to_delete.add_after_to_flow(owner, delay, flow);
+    shared.to_delete.add_with(owner, AddOptions { flow, delay: Delay::For(delay), ..AddOptions::default() });
 }
 
 /// Drops the work that is left from this instance's time as the leader, and what its attempts have learned. The new

@@ -28,17 +28,17 @@ fn note(uid: &str, message: &str) -> Note {
 }
 
 fn invalid(namespace: &str, uid: &str) -> InvalidOwnerReference {
-    InvalidOwnerReference {
-        dependent: object(namespace, "dependent", uid),
-        reference: OwnerReference {
-            api_version: "apps/v1".into(),
-            kind: "Deployment".into(),
-            name: "owner".into(),
-            uid: "u".into(),
-            ..OwnerReference::default()
-        },
-        owner_namespace: "elsewhere".into(),
-    }
+    let mut invalid = InvalidOwnerReference::default();
+    invalid.dependent = object(namespace, "dependent", uid);
+    invalid.reference = OwnerReference {
+        api_version: "apps/v1".into(),
+        kind: "Deployment".into(),
+        name: "owner".into(),
+        uid: "u".into(),
+        ..OwnerReference::default()
+    };
+    invalid.owner_namespace = "elsewhere".into();
+    invalid
 }
 
 fn refused(code: u16) -> Error {
