@@ -286,6 +286,10 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     /// Waits for an item and returns it. Returns `None` if the queue was shut down and no item is left to hand out. The
     /// worker's thread should then end.
     ///
+    /// An item that was added again during its processing is still left, so after a shutdown this waits for the guard
+    /// of that item, even if the caller holds it. To collect a batch, take the further items with
+    /// [`try_get`](Self::try_get).
+    ///
     /// ```
     /// let queue = gc_queue::Queue::default();
     /// queue.add("item");
