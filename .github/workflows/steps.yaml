@@ -49,6 +49,8 @@ jobs:
           key: rig-${{ env.GOTOOLCHAIN }}-${{ hashFiles('tests/suites/src/support/rig/build.rs', 'tests/suites/go/**') }}-${{ inputs.steps }}
       - name: Allow the user namespaces in which tests imitate a pod
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Install the tools for the packages
+        run: sudo apt-get update && sudo apt-get install -y help2man rpm
       - name: Run the steps
         run: |
           read -ra steps <<< "$STEPS"
