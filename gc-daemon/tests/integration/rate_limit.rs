@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use gc_tests::sim::{FaultRule, Method};
+use gc_tests::sim::{Effect, FaultRule, Method};
 
-use crate::world::{World, path, too_many_requests};
+use crate::world::{World, path};
 
 /// Secrets in the namespace `ns` whose owner is `cm/owner`.
 fn cascade(dependents: usize) -> String {
@@ -44,13 +44,16 @@ fn s7_deletes_are_decided_after_the_wait() {
     assert!(deletes(&world) <= before + 3, "{before} before, {} after", deletes(&world));
 }
 
-/// A postponed request must not use up the rate: the objects of the busy resource would take minutes of it.
+/// A postponed request must not use up the rate: the objects that need the silent resource would take minutes of it.
 #[test]
 fn f1_postponed_requests_leave_the_rate_to_others() {
-    let world = World::with(&cascade(300), &["--kube-api-qps=2"], |_| {});
-    world.fault(FaultRule::new("/api/v1/namespaces/ns/secrets/*", too_many_requests("")));
-    world.delete("cm/owner @ns", "Background");
-    world.until("the resource is busy", |world| world.daemon.metric("gc_unanswering_resources") == Some(1.0));
+    let world = World::with("cm/stays @ns", &["--kube-api-qps=2"], |_| {});
+    world.fault(FaultRule::new("/api/v1/namespaces/ns/secrets/*", Effect::Delay(Duration::from_secs(60))));
+    let dependent = |i| format!("cm/child-{i} @ns owners=[secret/nobody-{i}#u{i}]\n");
+    world.load(&(0..300).map(dependent).collect::<String>());
+    world.until("the resource is silent", |world| {
+        world.daemon.metric("gc_unanswering_resources") == Some(1.0)
+    });
     std::thread::sleep(Duration::from_secs(1));
     world.load("cm/other @ns owners=[cm/nobody#u]");
     world.until("other garbage is collected", |world| world.get(&path("cm/other @ns")).code == 404);

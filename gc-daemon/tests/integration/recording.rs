@@ -101,9 +101,9 @@ fn r5d_replay_shows_waits_for_the_rate_limit() {
     assert!(story.contains("has put off that request"), "{story}");
 }
 
-/// After the server's first 429, the circuit breaker postpones the requests for the other dependents.
+/// A 429 is recorded with the server's own message, and the attempts that it ends can be replayed.
 #[test]
-fn r5d_postponed_requests_are_recorded_without_an_answer() {
+fn r5d_429_is_recorded_and_replayed() {
     for (policy, left) in [("Background", 0), ("Orphan", 40)] {
         let dir = Dir::new(&format!("postponed-{policy}"));
         let dependents: String =
@@ -111,7 +111,7 @@ fn r5d_postponed_requests_are_recorded_without_an_answer() {
         let world = World::with(&format!("cm/owner @ns{dependents}"), &["--record", dir.path()], |_| {});
         world.fault(FaultRule::new("/api/v1/namespaces/ns/secrets/*", too_many_requests("busy")));
         world.delete("cm/owner @ns", policy);
-        world.daemon.wait_for_log("requests for secrets are not answered in time");
+        world.until("a request is refused", World::is_refused);
         world.no_more_faults();
         world.until(policy, |world| {
             let objects = world.show();

@@ -9,8 +9,7 @@ use serde_json::json;
 
 use crate::process::eventually;
 use crate::world::{
-    World, blocking_reference, define_things, delete, load_with_things, patch, path_of, status,
-    too_many_requests,
+    World, blocking_reference, define_things, delete, load_with_things, patch, path, path_of, status,
 };
 
 const CONFIG_MAPS: &str = "/api/v1/configmaps";
@@ -300,24 +299,20 @@ fn s5_expired_watch_relists_and_finds_deletions() {
     }
 }
 
-/// The daemon deletes twenty objects, two at a time. After a 429 with `Retry-After`, it must send no request for
-/// another object of this kind before that time has passed.
+/// A tenant's webhook can answer 429, and ask for a long delay. That must only delay the refused object.
 #[test]
-fn f1_429_postpones_requests_for_the_kind() {
-    let secrets: String = (0..20).map(|i| format!("secret/{i} @ns owners=[cm/owner]\n")).collect();
-    let world = World::with(&format!("cm/owner @ns\n{secrets}"), &["--concurrent-gc-syncs", "2"], |_| {});
-    let secrets = "/api/v1/namespaces/ns/secrets/*";
-    world.fault(FaultRule::new(secrets, too_many_requests("on purpose")).for_method(Method::Delete).times(4));
-    world.delete("cm/owner @ns", "Background");
-    world.becomes(&[]);
-    let deletes: Vec<_> =
-        world.requests().into_iter().filter(|entry| entry.method == Method::Delete).collect();
-    let codes: Vec<u16> = deletes.iter().map(|entry| entry.code).collect();
-    assert_eq!(codes, [[429; 4].as_slice(), &[200; 20]].concat());
-    for [before, after] in [[0, 2], [2, 4]] {
-        let waited = deletes[after].time.duration_since(deletes[before].time).as_millis();
-        assert!(waited >= 1_000, "{waited} ms between {before} and {after}");
-    }
+fn f2_429_of_a_webhook_delays_nobody_else() {
+    let world = World::new("cm/owner @tenant\nsecret/refused @tenant owners=[cm/owner]");
+    let (reason, message) = ("TooManyRequests".into(), "admission webhook denied the request".into());
+    let refusal = Effect::Status { code: 429, reason, message, retry_after_s: Some(32) };
+    world.fault(FaultRule::new("*/secrets/refused", refusal).for_method(Method::Delete));
+    world.delete("cm/owner @tenant", "Background");
+    world.until("the DELETE is refused", World::is_refused);
+
+    let refused_at = Instant::now();
+    world.load("secret/garbage @other owners=[cm/nobody#u]");
+    world.until("other garbage is collected", |world| world.get(&path("secret/garbage @other")).code == 404);
+    assert!(refused_at.elapsed() < Duration::from_secs(30), "it has waited for the tenant's delay");
 }
 
 #[test]

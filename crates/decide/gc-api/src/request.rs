@@ -184,6 +184,11 @@ impl Reply {
         }
     }
 
+    /// The delay that a 429 asks for. `None` for all other replies.
+    pub fn retry_after(&self) -> Option<Duration> {
+        if let Reply::TooManyRequests { retry_after, .. } = self { Some(*retry_after) } else { None }
+    }
+
     /// Drops the object's owner references and the finalizers of other controllers, which can take megabytes. A
     /// `DeleteAttempt` does not need them when it reads an owner.
     ///

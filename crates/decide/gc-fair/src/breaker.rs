@@ -54,10 +54,10 @@ const WAITS_FOR: Duration = Duration::from_millis(200);
 /// |---|---|
 /// | is healthy: it has answered within the last second | as many as there are workers |
 /// | has not answered within the last second, but is not broken | half of the free workers |
-/// | is broken: it hangs, keeps failing, or has answered 429 | probes, up to an eighth of the free workers |
+/// | is broken: it hangs, or keeps failing | probes, up to an eighth of the free workers |
 ///
 /// A worker is free unless it waits for a resource that is not healthy. A probe is a request that tests whether a
-/// broken resource works again. One is sent each second, or after `Retry-After`.
+/// broken resource works again. One is sent each second.
 ///
 /// A resource may seem broken although only the objects of one tenant fail. Therefore, every other namespace may still
 /// have one request in flight, for as long as its requests are answered. If the tenant's requests fail quickly
@@ -66,8 +66,7 @@ const WAITS_FOR: Duration = Duration::from_millis(200);
 /// If a resource has the maximum number of requests in flight, the waiting namespace with the fewest requests in flight
 /// sends the next one.
 ///
-/// A write can wait for a webhook, which says nothing about its resource. So only a 429 postpones writes; see
-/// [`CircuitBreaker::admit_write`].
+/// A write can wait for a webhook, which says nothing about its resource. So only reads are admitted.
 ///
 /// The caller starts at least two more threads than `workers`, so that spare threads remain if a resource hangs while
 /// it occupies all workers. If many resources hang at once, one thread is reserved for healthy resources.
@@ -84,8 +83,9 @@ const WAITS_FOR: Duration = Duration::from_millis(200);
 /// let pod = Target { resource: Arc::new(pods), namespace: "default".into(), name: "web".into() };
 /// let (mut breaker, now) = (CircuitBreaker::new(20), Duration::ZERO);
 /// assert_eq!(breaker.admit(&pod, now), Admission::Send);
-/// breaker.finish(&pod, now, now, RequestEnd::Busy(Duration::from_secs(7)));
-/// assert!(matches!(breaker.admit(&pod, now), Admission::Postpone { delay, .. } if delay.as_secs() == 7));
+/// let timed_out = now + Duration::from_secs(2);
+/// breaker.finish(&pod, now, timed_out, RequestEnd::Failed);
+/// assert!(matches!(breaker.admit(&pod, timed_out), Admission::Postpone { delay, .. } if delay.as_secs() == 1));
 /// ```
 #[derive(Clone, Debug)]
 pub struct CircuitBreaker {
@@ -116,10 +116,8 @@ pub enum Admission {
 pub enum RequestEnd {
     /// The server answered with a success, or with a 4xx other than 429.
     Answered,
-    /// The server answered with a 5xx, or did not answer.
+    /// The server answered with a 429 or a 5xx, or did not answer.
     Failed,
-    /// The server answered with 429 and asked for this delay.
-    Busy(Duration),
     /// The request was not sent.
     NotSent,
 }
@@ -134,16 +132,14 @@ struct Circuit {
     answered_at: Option<Duration>,
     /// The number of consecutive failures, not counting late requests.
     failures: u32,
-    /// When a failure or a 429 last marked the resource as broken. Only an answer to a request that was sent since then
+    /// When a failure last marked the resource as broken. Only an answer to a request that was sent since then
     /// shows that the resource works again.
     broken_since: Option<Duration>,
-    /// Whether the resource is broken because of a late request or a 429, and not only because of quick failures.
+    /// Whether the resource is broken because of a late request, and not only because of quick failures.
     is_unresponsive: bool,
     /// When the next probe may be sent to a broken resource, by any namespace. Until then, only namespaces without a
     /// recent entry in `unanswered` may send a request.
     probe_at: Duration,
-    /// The end of the delay that the server requested with a 429.
-    busy_until: Duration,
     /// For each namespace, when its last request failed or was sent as a probe. The entry is removed when the server
     /// answers a request that the namespace has sent since then.
     unanswered: HashMap<String, Unanswered>,
@@ -196,17 +192,6 @@ impl CircuitBreaker {
             slow.read_sent_at = Some(now);
         }
         admission
-    }
-
-    /// Postpones a write while the delay of a 429 lasts. [`WritePlaces`](crate::WritePlaces) limits the writes in flight,
-    /// so this never returns [`Admission::Wait`]. Report the result with [`CircuitBreaker::finish_write`].
-    pub fn admit_write(&mut self, target: &Target, now: Duration) -> Admission {
-        let circuit = self.circuit(&target.resource);
-        if circuit.busy_until <= now {
-            return Admission::Send;
-        }
-        let (delay, should_warn) = circuit.postpone(now);
-        Admission::Postpone { delay, should_warn }
     }
 
     /// Like [`CircuitBreaker::finish`], for a write. Its duration and its failure restrict no reads.
@@ -273,10 +258,7 @@ impl CircuitBreaker {
             // This namespace's probe is in flight and may succeed soon. So retry after the minimum delay, ahead of the
             // items of failing namespaces.
             return Admission::Postpone { delay: DELAY_MIN, should_warn: false };
-        } else if now < circuit.busy_until
-            || !is_below_share(circuit.competing_requests(namespace), 2)
-            || own.is_some()
-        {
+        } else if !is_below_share(circuit.competing_requests(namespace), 2) || own.is_some() {
             let (delay, should_warn) = circuit.postpone(now);
             return Admission::Postpone { delay, should_warn };
         }
@@ -481,7 +463,7 @@ impl Circuit {
             self.in_flight.remove(place);
         }
         let is_late = LATE_AFTER <= now.saturating_sub(sent_at);
-        if let RequestEnd::Failed | RequestEnd::Busy(_) = end {
+        if end == RequestEnd::Failed {
             self.add_unanswered(namespace, now, true);
         }
         match end {
@@ -491,10 +473,10 @@ impl Circuit {
             // The resource has answered other requests since this one was sent, so the failure is specific to this
             // object.
             RequestEnd::Failed if self.answered_at.is_some_and(|at| sent_at < at) => {}
-            RequestEnd::Failed => self.break_until(now, now + PROBE_INTERVAL, is_late),
-            RequestEnd::Busy(delay) => {
-                self.busy_until = self.busy_until.max(now + delay);
-                self.break_until(now, now + delay, true);
+            RequestEnd::Failed => {
+                self.broken_since = Some(now);
+                self.is_unresponsive |= is_late;
+                self.probe_at = now + PROBE_INTERVAL;
             }
         }
     }
@@ -511,12 +493,6 @@ impl Circuit {
             self.probe_at = Duration::ZERO;
             self.postponed = Postponed::default();
         }
-    }
-
-    fn break_until(&mut self, now: Duration, probe_at: Duration, is_unresponsive: bool) {
-        self.broken_since = Some(now);
-        self.is_unresponsive |= is_unresponsive;
-        self.probe_at = self.probe_at.max(probe_at);
     }
 }
 

@@ -143,20 +143,6 @@ fn f1_one_hanging_object_does_not_stop_its_kind() {
 }
 
 #[test]
-fn f1_a_429_concerns_its_resource_only() {
-    let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
-    breaker.admit(&pods, ms(0));
-    breaker.admit(&pods, ms(0));
-    breaker.finish(&pods, ms(0), ms(1), RequestEnd::Busy(ms(30_000)));
-    answer(&mut breaker, &pods, ms(0), ms(2));
-    assert_eq!(delay(breaker.admit(&pods, ms(3))), ms(29_998), "an answer from before changes nothing");
-    let elsewhere = Target { namespace: "other".into(), ..pods.clone() };
-    assert!(delay(breaker.admit(&elsewhere, ms(3))) < Duration::MAX, "the server is busy for all namespaces");
-    assert!(send_all(&mut breaker, &resource("secrets"), ms(3)) > 1);
-    assert_eq!(send_all(&mut breaker, &pods, ms(30_001)), 1);
-}
-
-#[test]
 fn f1_only_many_consecutive_errors_stop_a_resource() {
     let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
     let mut fail = |now| {
@@ -187,17 +173,15 @@ fn f2_failures_in_one_namespace_do_not_stop_others() {
     let mut after_quick_failures = breaker.clone();
     assert!(1 < send_all(&mut after_quick_failures, &other, ms(1_000)));
     assert_eq!(delay(after_quick_failures.admit(&other, ms(1_000))), ms(200), "no worker waits");
-    breaker.finish(&hostile, ms(1_000), ms(1_000), RequestEnd::Busy(ms(1)));
-    for now in [1_010, 1_020, 1_030].map(ms) {
-        assert_eq!(
-            send_all(&mut breaker, &other, now),
-            1,
-            "one request finds out whether others are answered"
-        );
-        // Another request of the hostile namespace fails before the other namespace gets its answer.
-        breaker.finish(&hostile, now, now + ms(1), RequestEnd::Busy(ms(1)));
-        answer(&mut breaker, &other, now, now + ms(2));
-    }
+    breaker.finish(&hostile, ms(0), ms(1_000), RequestEnd::Failed);
+    assert_eq!(
+        send_all(&mut breaker, &other, ms(1_010)),
+        1,
+        "one request finds out whether others are answered"
+    );
+    // Another request of the hostile namespace times out before the other namespace gets its answer.
+    breaker.finish(&hostile, ms(0), ms(1_011), RequestEnd::Failed);
+    answer(&mut breaker, &other, ms(1_010), ms(1_012));
     assert_eq!(send_all(&mut breaker, &other, ms(1_040)), 1);
     answer(&mut breaker, &other, ms(1_040), ms(1_041));
     assert_eq!(breaker.broken_len(ms(1_041)), 0);
@@ -210,14 +194,12 @@ fn f2_failing_namespace_does_not_postpone_others() {
     let (mut breaker, hostile) = (CircuitBreaker::new(WORKERS), resource("pods"));
     let other = Target { namespace: "other".into(), ..hostile.clone() };
     assert_eq!(breaker.admit(&hostile, ms(0)), Admission::Send);
-    breaker.finish(&hostile, ms(0), ms(0), RequestEnd::Busy(ms(1)));
-    assert_eq!(breaker.admit(&hostile, ms(1)), Admission::Send);
-    breaker.finish(&hostile, ms(1), ms(1), RequestEnd::Failed);
-    let last = (0..9_000).map(|_| delay(breaker.admit(&hostile, ms(1)))).max();
+    breaker.finish(&hostile, ms(0), ms(2_000), RequestEnd::Failed);
+    let last = (0..9_000).map(|_| delay(breaker.admit(&hostile, ms(2_001)))).max();
     assert!(last.is_some_and(|last| ms(9_000) < last), "{last:?}");
-    assert_eq!(breaker.admit(&other, ms(1)), Admission::Send);
-    assert_eq!(delay(breaker.admit(&other, ms(2))), ms(200));
-    assert!(ms(9_000) < delay(breaker.admit(&other, ms(501))), "its own request is late now");
+    assert_eq!(breaker.admit(&other, ms(2_001)), Admission::Send);
+    assert_eq!(delay(breaker.admit(&other, ms(2_002))), ms(200));
+    assert!(ms(9_000) < delay(breaker.admit(&other, ms(2_501))), "its own request is late now");
 }
 
 #[test]
@@ -252,8 +234,8 @@ fn f1_a_slow_resource_may_use_all_workers() {
 fn f2_retry_delay_is_limited_for_many_objects() {
     let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
     breaker.admit(&pods, ms(0));
-    breaker.finish(&pods, ms(0), ms(1), RequestEnd::Busy(ms(1_000)));
-    let longest = (0..100_000).map(|_| delay(breaker.admit(&pods, ms(2)))).max();
+    breaker.finish(&pods, ms(0), ms(2_000), RequestEnd::Failed);
+    let longest = (0..100_000).map(|_| delay(breaker.admit(&pods, ms(2_001)))).max();
     assert!(longest.is_some_and(|longest| longest < ms(999 + 10_000)), "{longest:?}");
 }
 
@@ -269,9 +251,9 @@ fn f1_a_single_worker_can_still_probe() {
 fn f1_reset_clears_errors_of_the_previous_server() {
     let (mut breaker, pods) = (CircuitBreaker::new(WORKERS), resource("pods"));
     breaker.admit(&pods, ms(0));
-    breaker.finish(&pods, ms(0), ms(1), RequestEnd::Busy(ms(30_000)));
+    breaker.finish(&pods, ms(0), ms(2_000), RequestEnd::Failed);
     breaker.reset();
-    assert_eq!(breaker.admit(&pods, ms(2)), Admission::Send);
+    assert_eq!(breaker.admit(&pods, ms(2_001)), Admission::Send);
 }
 
 #[test]
@@ -381,9 +363,9 @@ fn f3_full_breaker_keeps_only_resources_in_flight() {
     let (mut breaker, hanging, busy) = (CircuitBreaker::new(WORKERS), resource("hanging"), resource("busy"));
     breaker.admit(&hanging, ms(0));
     breaker.admit(&busy, ms(0));
-    breaker.finish(&busy, ms(0), ms(1), RequestEnd::Busy(ms(30_000)));
+    breaker.finish(&busy, ms(0), ms(1_000), RequestEnd::Failed);
     (2..10_000).for_each(|kind| _ = breaker.postpone(&resource(&kind.to_string()).resource, ms(1)));
-    assert_eq!(breaker.postpone(&busy.resource, ms(1_001)), (ms(29_000), true));
+    assert_eq!(breaker.postpone(&busy.resource, ms(1_001)), (ms(999), true));
     breaker.postpone(&resource("new").resource, ms(1_001));
     assert_eq!((breaker.admit(&busy, ms(1_001)), breaker.broken_len(ms(1_001))), (Admission::Send, 1));
 }
@@ -394,7 +376,6 @@ fn f1_slow_writes_restrict_nothing() {
     let pods = resource("pods");
     for round in 0..3 {
         let now = ms(round * 20_000);
-        assert_eq!(breaker.admit_write(&pods, now), Admission::Send);
         assert_eq!(breaker.broken_len(now + ms(19_000)), 0);
         breaker.finish_write(&pods, now, now + ms(20_000), RequestEnd::Answered);
     }
@@ -411,7 +392,6 @@ fn f1_failed_writes_are_only_reported() {
         assert_eq!(breaker.recently_broken_len(ms(1), Duration::MAX), usize::from(50 < failures));
     }
     breaker.finish_write(&pods, ms(0), ms(10_000), RequestEnd::Failed);
-    assert_eq!(breaker.admit_write(&pods, ms(10_000)), Admission::Send);
     let reads_without_failures = send_all(&mut CircuitBreaker::new(WORKERS), &pods, ms(10_000));
     assert_eq!(send_all(&mut breaker, &pods, ms(10_000)), reads_without_failures);
 }
@@ -425,13 +405,4 @@ fn f1_answered_reads_hide_no_hanging_writes() {
     assert_eq!([20_000, 70_000].map(|now| breaker.recently_broken_len(ms(now), Duration::MAX)), [1, 0]);
     breaker.finish_write(&pods, ms(20_000), ms(20_001), RequestEnd::Answered);
     assert_eq!(breaker.recently_broken_len(ms(20_001), Duration::MAX), 0);
-}
-
-#[test]
-fn f1_all_writes_wait_after_a_429() {
-    let mut breaker = CircuitBreaker::new(WORKERS);
-    let pods = resource("pods");
-    breaker.finish_write(&in_namespace(&pods, "other"), ms(0), ms(0), RequestEnd::Busy(ms(3_000)));
-    assert_eq!(delay(breaker.admit_write(&pods, ms(1_000))), ms(2_000));
-    assert_eq!(breaker.admit_write(&pods, ms(3_000)), Admission::Send);
 }

@@ -33,19 +33,16 @@ impl Answer {
 /// tenant could trip the breaker for a whole kind by creating objects that cannot be read or deleted (F1).
 fn end_of(error: Option<&Error>, reply: &Reply) -> RequestEnd {
     match (error, reply) {
-        (_, Reply::TooManyRequests { retry_after, .. }) => RequestEnd::Busy(*retry_after),
         (_, Reply::DryRun) => RequestEnd::NotSent,
         (None, _) => RequestEnd::Answered,
         (Some(Error::Invalid { .. }), _) => RequestEnd::NotSent,
-        (Some(Error::Status(status)), _) if status.code < 500 => RequestEnd::Answered,
+        (Some(Error::Status(status)), _) if status.code < 500 && status.code != 429 => RequestEnd::Answered,
         _ => RequestEnd::Failed,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use gc_client::Status;
 
     use super::*;
@@ -57,10 +54,8 @@ mod tests {
         for code in [400, 403, 404, 405, 409, 422, 431] {
             assert_eq!(end_of(&status(code)), RequestEnd::Answered, "{code}");
         }
-        assert_eq!([500, 503, 504].map(|code| end_of(&status(code))), [RequestEnd::Failed; 3]);
+        assert_eq!([429, 500, 503, 504].map(|code| end_of(&status(code))), [RequestEnd::Failed; 4]);
         let too_long = Error::Invalid { request: "GET /".into(), cause: "uri too long".into() };
         assert_eq!(end_of(&too_long), RequestEnd::NotSent);
-        let busy = Reply::TooManyRequests { retry_after: Duration::from_secs(2), message: String::new() };
-        assert_eq!(super::end_of(Some(&status(429)), &busy), RequestEnd::Busy(Duration::from_secs(2)));
     }
 }

@@ -64,7 +64,7 @@ impl Permits {
             let sent_at = self.start.elapsed();
             let admission = match kind {
                 RequestKind::Read => breaker.admit_read(target, sent_at),
-                RequestKind::Write => breaker.admit_write(target, sent_at),
+                RequestKind::Write => Admission::Send,
             };
             match admission {
                 Admission::Send => {

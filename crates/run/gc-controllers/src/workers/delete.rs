@@ -51,7 +51,8 @@ pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, notes: &mut Notes) -
             Step::Call(_) => turn = Some(shared.context.client.wait_for_turn().ok()?),
         }
     }
-    run_delete(shared, uid, turn, notes)
+    let outcome = run_delete(shared, uid, turn, notes)?;
+    Some(notes.fail_after_429(outcome))
 }
 
 /// Runs a delete attempt. Its first request spends `turn`.
@@ -107,6 +108,7 @@ fn run_delete(
                 if place.is_some() {
                     let target = request.target();
                     notes.write_group = Some(shared.write_group(&target.resource, &target.namespace));
+                    notes.retry_after = answer.retry_after();
                 }
                 drop(place);
                 report_refusal(shared, &request, &answer);

@@ -26,6 +26,7 @@ const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 /// Runs or resumes one attempt. Returns `None` if the program stops first.
 pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> {
     let outcome = run_orphan(shared, uid, notes)?;
+    let outcome = notes.fail_after_429(outcome);
     if let Outcome::RetryAfter(..) = outcome {
         // The owner may wait until it is in the orphan record.
         shared.record_signals.wake();
@@ -73,7 +74,10 @@ fn run_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> 
             OrphanStep::Done(outcome) => return Some(with_back_off(&attempt, outcome)),
             _ if shared.context.is_stopping() => return None,
             OrphanStep::Call(request) => match send_for_owner(shared, uid, &request) {
-                Ok(answer) => reply = Some(answer),
+                Ok(answer) => {
+                    notes.retry_after = answer.retry_after();
+                    reply = Some(answer);
+                }
                 Err(not_sent) => return Some(with_back_off(&attempt, not_sent.outcome(&request))),
             },
             // A dry run removes no finalizer, so it needs no proof that the watches have missed no dependent.
@@ -89,8 +93,11 @@ fn run_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> 
                 });
             }
             OrphanStep::Release(releases) => {
-                for Released { dependent, outcome, was_put_off } in release_all(shared, uid, &releases) {
+                for Released { dependent, outcome, was_put_off, retry_after } in
+                    release_all(shared, uid, &releases)
+                {
                     is_replayable &= !was_put_off;
+                    notes.retry_after = notes.retry_after.max(retry_after);
                     attempt.released(&dependent, outcome);
                 }
             }
@@ -98,7 +105,7 @@ fn run_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> 
     }
 }
 
-/// With a fixed delay, such as that of a 429, an operator would go on replacing late dependents at a fixed rate.
+/// With a fixed delay, such as that of a postponed request, an operator would go on replacing late dependents at a fixed rate.
 fn with_back_off(attempt: &OrphanAttempt, outcome: Outcome) -> Outcome {
     match outcome {
         Outcome::RetryAfter(_, reason) if attempt.has_tried_late_dependents() => Outcome::Retry(reason),

@@ -138,7 +138,7 @@ fn work(shared: &Shared, job: Job) {
                 shared.failures.record(&item, attempts, Some(&reason));
                 let Some(group) = notes.write_group else { return item.retry() };
                 let delay = retries::after_failure(shared, job, &item, group);
-                item.retry_without_limit(delay);
+                item.retry_without_limit(delay.max(notes.retry_after.unwrap_or_default()));
             }
             // Do not clear the last error from the status page: the object is only postponed, and may fail again.
             Outcome::RetryAfter(delay, _) => item.requeue_after(delay),

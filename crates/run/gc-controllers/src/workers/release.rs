@@ -1,8 +1,9 @@
 //! Runs the [`ReleaseAttempt`]s that remove an orphaning owner from a batch of its dependents (O1).
 
 use std::sync::Mutex;
+use std::time::Duration;
 
-use gc_api::{Outcome, Step};
+use gc_api::{Outcome, Reply, Step};
 use gc_client::RateToken;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{Reason, ReleaseAttempt};
@@ -21,11 +22,13 @@ pub(super) struct Released {
     pub outcome: Outcome,
     /// Whether the worker has ended the attempt. If not, the outcome is that of the attempt's last step.
     pub was_put_off: bool,
+    /// Set if the last request has got a 429.
+    pub retry_after: Option<Duration>,
 }
 
 impl Released {
     fn put_off(release: &ReleaseAttempt, outcome: Outcome) -> Released {
-        Released { dependent: release.uid().clone(), outcome, was_put_off: true }
+        Released { dependent: release.uid().clone(), outcome, was_put_off: true, retry_after: None }
     }
 }
 
@@ -63,13 +66,19 @@ fn run_release(shared: &Shared, mut release: ReleaseAttempt, next_release: &Mute
     let mut reply = None;
     let put_off = loop {
         let recorded = AttemptStep { is_new: reply.is_none(), ..AttemptStep::next(id.clone()) };
+        let retry_after = reply.as_ref().and_then(Reply::retry_after);
         let request = match shared.step(recorded, reply, |state, now, reply| release.step(state, now, reply))
         {
             Step::Done(outcome) => {
                 if let Outcome::Enqueue(uids) = &outcome {
                     queue_deletes(shared, uids);
                 }
-                return Released { dependent: release.uid().clone(), outcome, was_put_off: false };
+                return Released {
+                    dependent: release.uid().clone(),
+                    outcome,
+                    was_put_off: false,
+                    retry_after,
+                };
             }
             Step::Call(_) if shared.context.is_stopping() => {
                 break Outcome::Retry("the program stops".into());
