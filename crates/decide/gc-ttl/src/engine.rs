@@ -88,8 +88,6 @@ pub struct Engine {
     reported: ReportHistory,
     /// The time that was most recently passed to the engine. It decreases if the clock is set back.
     now_ms: i64,
-    /// `take_due` returns no job before this time, because the server is overloaded.
-    paused_until_ms: i64,
 }
 
 /// The stored form of a job. It is compact, because there may be millions.
@@ -162,7 +160,6 @@ impl Engine {
             in_flight: HashSet::new(),
             reported: ReportHistory::default(),
             now_ms: i64::MIN,
-            paused_until_ms: i64::MIN,
         }
     }
 
@@ -290,7 +287,7 @@ impl Engine {
         if self.limits.in_flight_max <= self.in_flight.len() {
             return None;
         }
-        self.schedule.next_ms().map(|at_ms| at_ms.max(self.paused_until_ms))
+        self.schedule.next_ms()
     }
 
     /// Appends up to `max` due jobs to `due`, within the limit on concurrent attempts. Namespaces take turns; within a
@@ -298,9 +295,6 @@ impl Engine {
     /// failed ([`Outcome::Failed`]); until then, the job is not returned again.
     pub fn take_due(&mut self, now_ms: i64, max: usize, due: &mut Vec<Job>) {
         self.set_now(now_ms);
-        if now_ms < self.paused_until_ms {
-            return;
-        }
         let room = self.limits.in_flight_max.saturating_sub(self.in_flight.len()).min(max);
         for _ in 0..room {
             let Some(uid) = self.schedule.take(now_ms) else { return };
@@ -317,10 +311,6 @@ impl Engine {
         self.set_now(now_ms);
         self.in_flight.remove(&job.uid);
         self.report_outcome(job, outcome, reports);
-        if let Outcome::Busy { retry_after, .. } = outcome {
-            let wait_ms = i64::try_from(retry_after.as_millis()).unwrap_or(RETRY_MAX_MS);
-            self.paused_until_ms = self.paused_until_ms.max(now_ms.saturating_add(wait_ms));
-        }
         let uid = &job.uid;
         // Ignore the outcome if the job was removed during the attempt.
         let Some(job) = self.jobs.get_mut(uid).filter(|job| job.stage == Stage::InFlight) else { return };
@@ -362,7 +352,6 @@ impl Engine {
         if back_ms <= JUMP_MS {
             return;
         }
-        self.paused_until_ms = self.paused_until_ms.saturating_sub(back_ms);
         self.schedule.forget_turns();
         for (uid, job) in &mut self.jobs {
             if matches!(job.stage, Stage::Retrying | Stage::Confirming) {
@@ -433,8 +422,14 @@ fn after_attempt(now_ms: i64, job: &mut Entry, outcome: &Outcome) -> Option<(Sta
             }
             Some(job.back_off(now_ms, REFUSED_FIRST_MS, REFUSED_MAX_MS))
         }
-        Outcome::NotWaiting(_) | Outcome::Failed(_) | Outcome::Busy { .. } => {
+        Outcome::NotWaiting(_) | Outcome::Failed(_) => {
             Some(job.back_off(now_ms, RETRY_FIRST_MS, RETRY_MAX_MS))
+        }
+        // Only this job waits, because a tenant's webhook can answer 429 too.
+        Outcome::Busy { retry_after, .. } => {
+            let (stage, at_ms) = job.back_off(now_ms, RETRY_FIRST_MS, RETRY_MAX_MS);
+            let asked_ms = i64::try_from(retry_after.as_millis()).unwrap_or(RETRY_MAX_MS);
+            Some((stage, at_ms.max(now_ms.saturating_add(asked_ms))))
         }
     }
 }

@@ -222,18 +222,18 @@ fn t3_unchanged_job_keeps_its_back_off() {
 }
 
 #[test]
-fn t3_retry_after_applies_to_all_jobs() {
+fn t3_retry_after_delays_no_other_job() {
     check(expect![[r#"
         both job/a @ns uid=a Complete=12:00:00 ttl=10
         both job/b @ns uid=b Complete=12:00:00 ttl=11
         #1 429 7
         until 12:00:16
         > 12:00:10 ns/a: read -> TooManyRequests { retry_after: 7s, message: "the server answered 429" }; = Busy { retry_after: 7s, message: "the server answered 429" }
+        > 12:00:11 ns/b: read -> b v1; delete b v1 Foreground -> Deleted; = Deleted { due_ms: 12:00:11, lateness_ms: 0 }
         show
-        > 12:00:16 ns/a Retrying, due 12:00:10, looked at 12:00:10.200; ns/b Waiting, due 12:00:11
+        > 12:00:16 ns/a Retrying, due 12:00:10, looked at 12:00:17; ns/b Confirming, due 12:00:11, looked at 12:01:11
         until 12:01:00
         > 12:00:17 ns/a: read -> a v1; delete a v1 Foreground -> Deleted; = Deleted { due_ms: 12:00:10, lateness_ms: 7000 }
-        > 12:00:17 ns/b: read -> b v1; delete b v1 Foreground -> Deleted; = Deleted { due_ms: 12:00:11, lateness_ms: 6000 }
     "#]]);
 }
 

@@ -83,15 +83,15 @@ fn t3_clock_set_back_does_not_extend_back_off() {
         > 12:00:00 ! TTLDeleteRefused ns/refused: its TTL has expired, but it cannot be deleted: the server answered 403: forbidden
         > 12:00:00 ns/busy: read -> TooManyRequests { retry_after: 9s, message: "the server answered 429" }; = Busy { retry_after: 9s, message: "the server answered 429" }
         show
-        > 12:00:01 ns/busy Retrying, due 10:00:01, looked at 12:00:00.200; ns/refused Retrying, due 10:00:00, looked at 12:00:05
+        > 12:00:01 ns/busy Retrying, due 10:00:01, looked at 12:00:09; ns/refused Retrying, due 10:00:00, looked at 12:00:05
         11:00:00
         both job/wakes @ns uid=w Complete=10:00:00 ttl=0
         show
-        > 11:00:00 ns/busy Retrying, due 10:00:01, looked at 11:00:00.200; ns/refused Retrying, due 10:00:00, looked at 11:00:05; ns/wakes Waiting, due 10:00:00
+        > 11:00:00 ns/busy Retrying, due 10:00:01, looked at 11:00:09; ns/refused Retrying, due 10:00:00, looked at 11:00:05; ns/wakes Waiting, due 10:00:00
         until 11:00:20
-        > 11:00:09 ns/wakes: read -> w v1; delete w v1 Foreground -> Deleted; = Deleted { due_ms: 10:00:00, lateness_ms: 3609000 }
+        > 11:00:00 ns/wakes: read -> w v1; delete w v1 Foreground -> Deleted; = Deleted { due_ms: 10:00:00, lateness_ms: 3600000 }
+        > 11:00:05 ns/refused: read -> u v1; delete u v1 Foreground -> Deleted; = Deleted { due_ms: 10:00:00, lateness_ms: 3605000 }
         > 11:00:09 ns/busy: read -> v v1; delete v v1 Foreground -> Deleted; = Deleted { due_ms: 10:00:01, lateness_ms: 3608000 }
-        > 11:00:09 ns/refused: read -> u v1; delete u v1 Foreground -> Deleted; = Deleted { due_ms: 10:00:00, lateness_ms: 3609000 }
     "#]]);
 }
 
