@@ -1,13 +1,18 @@
 //! Reads the directory of a trash, also while gc-daemon writes it.
 
+use std::fs::{self, File};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
-use std::{fs, io};
 
 use gc_trash::{FORMAT, Header, Index, Segment, State};
-use serde_json::Value;
+use serde::Deserialize;
+
+use crate::lines::Lines;
 
 pub(crate) const STATE_FILE: &str = "state.json";
+/// A larger state counts as damaged. Each resource takes at most 700 bytes of it, and the gaps together at most 7 MB.
+const STATE_BYTES_MAX: u64 = 32 << 20;
 
 /// Why a trash cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -56,16 +61,26 @@ pub(crate) enum StoredState {
     Missing,
 }
 
+/// The field that the state has in every format.
+#[derive(Deserialize)]
+struct Version {
+    format: u64,
+}
+
 pub(crate) fn read_state(directory: &Path) -> Result<StoredState, Error> {
     let path = directory.join(STATE_FILE);
-    let bytes = match fs::read(&path) {
+    let file = match File::open(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(StoredState::Missing),
-        read => read.map_err(at(&path))?,
+        opened => opened.map_err(at(&path))?,
     };
-    let state: Value = serde_json::from_slice(&bytes).unwrap_or_default();
-    match state["format"].as_u64() {
-        Some(format) if u64::from(FORMAT) < format => Err(Error::Format(format)),
-        _ => Ok(serde_json::from_value(state).map_or(StoredState::Damaged, StoredState::Intact)),
+    let mut bytes = Vec::new();
+    file.take(STATE_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(at(&path))?;
+    if bytes.len() as u64 > STATE_BYTES_MAX {
+        return Ok(StoredState::Damaged);
+    }
+    match serde_json::from_slice(&bytes) {
+        Ok(Version { format }) if format > u64::from(FORMAT) => Err(Error::Format(format)),
+        _ => Ok(serde_json::from_slice(&bytes).map_or(StoredState::Damaged, StoredState::Intact)),
     }
 }
 
@@ -88,11 +103,14 @@ pub(crate) fn list_segments(directory: &Path) -> Result<Vec<Segment>, Error> {
 ///
 /// # Errors
 ///
-/// If `name` is not that of a segment, or the file cannot be read.
+/// If `name` is not that of a segment, or the file cannot be read or is larger than any that a trash writes.
 pub fn read_segment(directory: &Path, name: &str) -> Result<Vec<String>, Error> {
     let path = directory.join(name);
     Segment::parse(name, 0).ok_or_else(|| at(&path)(io::ErrorKind::NotFound.into()))?;
-    let bytes = fs::read(&path).map_err(at(&path))?;
-    let lines = bytes.split_inclusive(|byte| *byte == b'\n').filter_map(|line| line.strip_suffix(b"\n"));
-    Ok(lines.map(|line| Header::split(&String::from_utf8_lossy(line)).1.to_owned()).collect())
+    let mut lines = Lines::open(&path).map_err(at(&path))?;
+    let mut frames = Vec::new();
+    while let Some(line) = lines.next_line().map_err(at(&path))? {
+        frames.push(Header::split(&String::from_utf8_lossy(line)).1.to_owned());
+    }
+    Ok(frames)
 }

@@ -3,6 +3,7 @@
 
 mod directory;
 mod keys;
+mod lines;
 mod search;
 mod store;
 

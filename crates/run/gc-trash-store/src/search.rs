@@ -1,19 +1,18 @@
 //! Chooses frames by their headers. This needs no key, so gc-daemon does it for a reader on another machine.
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader};
+use std::io;
 use std::path::Path;
 
 use gc_trash::{FileFrames, Header, Page, Query, TAG_LENGTH};
 
 use crate::directory::{Error, list_segments};
+use crate::lines::Lines;
 
 /// A page ends once its frames have this size, which bounds the memory of gc-daemon and of the reader.
 const PAGE_BYTES_MAX: usize = 2 << 20;
 /// A page also ends after files of this size were read, so that a slow disk answers before a timeout.
 const READ_BYTES_MAX: u64 = 256 << 20;
-const BUFFER_BYTES: usize = 128 << 10;
 
 /// The next page of the frames that `query` selects.
 ///
@@ -46,13 +45,8 @@ pub fn search(directory: &Path, query: &Query) -> Result<Page, Error> {
 
 /// Adds the selected frames to `file`. A frame without a header is always selected.
 fn select(directory: &Path, query: &Query, tags: &BTreeSet<&[u8]>, file: &mut FileFrames) -> io::Result<()> {
-    let mut reader = BufReader::with_capacity(BUFFER_BYTES, File::open(directory.join(&file.name))?);
-    let mut bytes = Vec::new();
-    loop {
-        bytes.clear();
-        reader.read_until(b'\n', &mut bytes)?;
-        // The write of a last line without an end has not finished.
-        let Some(line) = bytes.strip_suffix(b"\n") else { return Ok(()) };
+    let mut lines = Lines::open(&directory.join(&file.name))?;
+    while let Some(line) = lines.next_line()? {
         let Ok(line) = std::str::from_utf8(line) else {
             file.problem = Some("they are damaged".into());
             continue;
@@ -67,6 +61,7 @@ fn select(directory: &Path, query: &Query, tags: &BTreeSet<&[u8]>, file: &mut Fi
             _ => file.frames.push(frame.to_owned()),
         }
     }
+    Ok(())
 }
 
 /// The problem of a file whose objects the key of the query cannot open.

@@ -3,13 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions, TryLockError};
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use gc_trash::{FORMAT, Gap, Header, Limits, Segment, State, evictions, words_of};
 
 use crate::directory::{Error, STATE_FILE, StoredState, at, list_segments, read_state};
 use crate::keys::PublicKey;
+use crate::lines::{self, Lines};
 
 /// The one writer of a directory.
 #[derive(Debug)]
@@ -76,6 +77,7 @@ impl Store {
         let sealed = key.seal(lines).map_err(at(&self.directory))?;
         let tags = key.tags(&words_of(lines).unwrap_or_default());
         let frame = format!("{} {sealed}\n", Header::new(now_s, &key.id(), &tags));
+        lines::check_frame(&frame).map_err(at(&self.directory))?;
         let index = self.take_open(bucket, now_s).unwrap_or_else(|| self.begin_segment(bucket, now_s));
         let path = self.directory.join(self.segments[index].file_name());
         if let Err(error) = write(private().append(true).create(true), &path, frame.as_bytes()) {
@@ -116,9 +118,13 @@ impl Store {
         if !self.limits.has_expired(segment, now_s) || segment.end_s() < expired_s {
             return false;
         }
-        let Ok(file) = File::open(self.directory.join(segment.file_name())) else { return false };
-        let mut lines = BufReader::new(file).lines().map_while(Result::ok);
-        lines.any(|line| Header::split(&line).0.is_some_and(|header| expired_s <= header.time_s))
+        let Ok(mut lines) = Lines::open(&self.directory.join(segment.file_name())) else { return false };
+        while let Ok(Some(line)) = lines.next_line() {
+            if header_of(line).is_some_and(|header| expired_s <= header.time_s) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Writes the state, and drops the files that are over the limits.
@@ -163,15 +169,22 @@ impl Store {
 
     /// The [ID](PublicKey::id) of the key of the last frame in the newest file. `None` without frames, and for format 1.
     pub fn key_id(&self) -> Option<String> {
-        let file = File::open(self.directory.join(self.segments.last()?.file_name())).ok()?;
-        let line = BufReader::new(file).lines().map_while(Result::ok).last()?;
-        Header::split(&line).0.map(|header| header.key.to_owned())
+        let mut lines = Lines::open(&self.directory.join(self.segments.last()?.file_name())).ok()?;
+        let mut key_id = None;
+        while let Ok(Some(line)) = lines.next_line() {
+            key_id = header_of(line).map(|header| header.key.to_owned());
+        }
+        key_id
     }
 
     /// What the files count towards the limit.
     pub fn bytes(&self) -> u64 {
         self.segments.iter().map(Segment::weight).sum()
     }
+}
+
+fn header_of(line: &[u8]) -> Option<Header<'_>> {
+    Header::split(str::from_utf8(line).ok()?).0
 }
 
 fn private() -> OpenOptions {

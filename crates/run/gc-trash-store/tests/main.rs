@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::Write;
 use std::path::Path;
 
 use gc_trash::{Entry, Gap, Limits, Query, Segment, State};
@@ -174,6 +175,51 @@ fn half_a_line_hides_no_other_entry() {
         fs::write(&file, fs::read_to_string(&file).unwrap() + "half").unwrap();
     }
     assert_eq!(contents(directory.path(), &key), "ab");
+}
+
+/// A trash with one entry in the file `shop_5_0.trash`.
+fn trash_with_entry(key: &PrivateKey) -> TempDir {
+    let directory = TempDir::new().unwrap();
+    let mut store = Store::open(directory.path(), WEEK, 5).unwrap();
+    store.append(&key.public(), "shop", &entry("kept", "owner"), 5).unwrap();
+    store.commit(5).unwrap();
+    directory
+}
+
+#[test]
+fn r7_oversized_file_is_named_and_read_partly() {
+    let key = PrivateKey::generate();
+    type Grow = fn(&mut fs::File);
+    let grow: [(&str, Grow); 2] = [
+        ("the limit of 64 MiB", |file| file.set_len(65 << 20).unwrap()),
+        ("the limit of 100000 lines", |file| file.write_all(&[b'\n'; 100_000]).unwrap()),
+    ];
+    for (limit, grow) in grow {
+        let directory = trash_with_entry(&key);
+        grow(&mut fs::File::options().append(true).open(directory.path().join("shop_5_0.trash")).unwrap());
+
+        let error = read_segment(directory.path(), "shop_5_0.trash").map(drop).unwrap_err().to_string();
+        assert!(error.contains("shop_5_0.trash") && error.ends_with(limit), "{error}");
+        let mut query = Query::new(0, 10);
+        query.key = key.public().id();
+        let file = &search(directory.path(), &query).unwrap().files[0];
+        assert!(file.problem.as_ref().unwrap().contains(limit), "{:?}", file.problem);
+        assert_eq!(key.open(&file.frames[0]), Some(entry("kept", "owner")));
+        assert!(Store::open(directory.path(), WEEK, 6).unwrap().commit(6).is_ok());
+    }
+}
+
+#[test]
+fn r7_oversized_state_is_a_gap() {
+    let key = PrivateKey::generate();
+    let directory = trash_with_entry(&key);
+    let path = directory.path().join("state.json");
+    // Even with these spaces, it is valid JSON.
+    fs::write(&path, fs::read_to_string(&path).unwrap() + &" ".repeat(32 << 20)).unwrap();
+
+    let gaps = read_index(directory.path()).unwrap().state.gaps;
+    assert!(gaps.iter().any(|gap| gap.reason.contains("state.json was damaged")), "{gaps:?}");
+    assert_eq!(contents(directory.path(), &key).into_bytes(), entry("kept", "owner"));
 }
 
 #[test]
