@@ -6,6 +6,7 @@ mod hostile;
 mod http;
 mod kubeconfig;
 mod kubectl;
+mod overload;
 mod ping;
 mod support;
 mod tls;

@@ -1,7 +1,7 @@
-//! When pings replace the client's connections, and when they must not.
+//! How the client gets around an API server that is frozen, and leaves a slow one alone.
 
-use std::io::{ErrorKind, Read};
-use std::net::TcpListener;
+use std::io::{self, ErrorKind, Read};
+use std::net::{TcpListener, TcpStream};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -90,6 +90,33 @@ fn s5_no_pings_without_tls() {
     let server = Server::plain(|_| ok());
     anonymous_client(&server.url()).ping_connections(INTERVAL);
     assert_eq!(server.lines(), [""; 0]);
+}
+
+fn copy_in_background(mut from: TcpStream, mut to: TcpStream) {
+    thread::Builder::new().name("balancer".into()).spawn(move || io::copy(&mut from, &mut to)).unwrap();
+}
+
+#[test]
+fn s5_unanswered_handshake_is_overtaken() {
+    let authority = Authority::new("servers");
+    let server = Server::tls(authority.server_config(&["127.0.0.1"], None), |_| ok());
+    let upstream = format!("127.0.0.1:{}", server.port());
+    let balancer = TcpListener::bind("127.0.0.1:0").unwrap();
+    let cluster = authority.cluster(&format!("https://{}", balancer.local_addr().unwrap()));
+    let balance = move || {
+        let _to_frozen_server = balancer.accept().unwrap();
+        for client in balancer.incoming() {
+            let client = client.unwrap();
+            let server = TcpStream::connect(&upstream).unwrap();
+            copy_in_background(client.try_clone().unwrap(), server.try_clone().unwrap());
+            copy_in_background(server, client);
+        }
+    };
+    thread::Builder::new().name("balancer".into()).spawn(balance).unwrap();
+
+    let client = Scratch::new().client(&cluster, "token: t");
+    assert_eq!(client.send(&Request::get("/api", "")).unwrap().code, 200);
+    assert_eq!(server.lines(), ["GET /api"]);
 }
 
 #[test]

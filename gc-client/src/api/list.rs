@@ -179,7 +179,7 @@ impl Client {
             None => (Retry::without_waiting(), PAGE_TIME_MAX),
         };
         loop {
-            let permit = self.list_permit(path)?;
+            let permit = self.gate().acquire_list()?;
             let end = self.read_page(path, accept, fields, (silence_max, time_max), &never(), sink);
             drop(permit);
             let wait = match &end {

@@ -5,6 +5,7 @@ mod body;
 mod exchange;
 mod message;
 mod outages;
+mod overload;
 mod ping;
 pub(crate) mod rate_token;
 pub(crate) mod request_counts;
@@ -28,7 +29,7 @@ pub use self::stream::Stream;
 use crate::http::outages::Outages;
 use crate::http::retry::Retry;
 use crate::http::warnings::Warnings;
-use crate::limits::gate::{Gate, ListPermit};
+use crate::limits::gate::Gate;
 use crate::limits::options::Options;
 use crate::login::config::Config;
 use crate::login::session::{self, Session, Snapshot};
@@ -48,6 +49,8 @@ pub struct Client {
     pub(crate) read_source: Option<Arc<Mutex<ReadSource>>>,
     /// Whether the requests check an earlier read. A wait for the rate limit would look like a slow answer to that.
     pub(crate) continues_read: bool,
+    /// See [`Client::urgent`].
+    is_urgent: bool,
 }
 
 /// What the server's version says about its answers to a GET.
@@ -110,6 +113,7 @@ impl Client {
             reads_by_lists: None,
             read_source: None,
             continues_read: false,
+            is_urgent: false,
         })
     }
 
@@ -193,11 +197,18 @@ impl Client {
         let _permit =
             if self.continues_read { self.gate().acquire_in_advance()? } else { self.gate().acquire()? };
         loop {
+            let seat = self.take_seat()?;
             let current = self.inner.session.current(&self.inner.gate)?;
             if request.method != Method::GET {
                 permission(request)?;
             }
-            match self.inner.server.exchange(&current, request, &current.agents.api, self.response_timeout) {
+            let outcome =
+                self.inner.server.exchange(&current, request, &current.agents.api, self.response_timeout);
+            if let Ok(response) = &outcome {
+                self.adjust_seats(request, response.code, &response.content_type);
+            }
+            drop(seat);
+            match outcome {
                 Ok(response) => match self.inner.after_answer(&mut retry, &current, request, &response)? {
                     Some(wait) => self.inner.gate.pause(wait)?,
                     None => return Ok(response),
@@ -293,12 +304,6 @@ impl Client {
 
     pub(crate) fn gate(&self) -> &Gate {
         &self.inner.gate
-    }
-
-    pub(crate) fn list_permit(&self, path: &str) -> Result<ListPermit<'_>, Error> {
-        // A path begins with `/apis/GROUP`, or with `/api/v1`.
-        let group = path.split('/').nth(2).unwrap_or_default();
-        self.inner.gate.acquire_list(group)
     }
 
     /// How many times lists and watches have seen the server recover from an outage.

@@ -38,7 +38,7 @@ impl Client {
     ///
     /// As [`Client::open`].
     pub fn open_watch(&self, path: &str, accept: &str, within: Duration) -> Result<Stream, Error> {
-        self.open_in(Delivery::Events, path, accept, within)
+        self.urgent().open_in(Delivery::Events, path, accept, within)
     }
 
     fn open_in(
@@ -51,6 +51,8 @@ impl Client {
         let request = Request::get(path, accept);
         let mut retry = self.retry();
         loop {
+            // The server has done most of its work when it sends the headers.
+            let _seat = self.take_seat()?;
             let current = self.inner.session.current(&self.inner.gate)?;
             let sent_at = Instant::now();
             let pool = match delivery {
@@ -68,8 +70,9 @@ impl Client {
                 }
             };
             self.inner.outages.answered();
+            let content_type = header(&response, http::header::CONTENT_TYPE);
+            self.adjust_seats(&request, response.status().as_u16(), &content_type);
             if response.status().is_success() {
-                let content_type = header(&response, http::header::CONTENT_TYPE);
                 let reader = Body::new(response, u64::MAX);
                 return Ok(Stream { reader, content_type, client: self.clone(), _agents: current.agents });
             }

@@ -1,14 +1,14 @@
 //! Concurrency and rate limits for requests and lists. Shutting down the client wakes all blocked threads.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, TryRecvError, after, bounded, never, select};
-use hashbrown::HashMap;
 
 use crate::Error;
 use crate::limits::rate_limit::RateLimit;
 use crate::limits::semaphore::{Limiter, Permit};
+use crate::limits::throttle::Throttle;
 
 /// The limit for concurrent lists. An API server that receives thousands of list requests at once queues only a few
 /// hundred. It rejects the rest with 429 and a growing `Retry-After`.
@@ -41,9 +41,7 @@ pub(crate) struct Gate {
     /// Held by the list that is next in line for a permit. Without this lock, all waiting lists would reach
     /// `LIST_WAIT_MAX` together and start at once.
     next_list: Mutex<()>,
-    /// A lock for each API group that has waiting lists. Only its holder waits for `next_list`, so the groups take turns,
-    /// and one with hundreds of kinds that hang does not keep the others from being listed (S3).
-    next_of_group: Mutex<HashMap<String, Arc<Mutex<()>>>>,
+    pub(crate) throttle: Throttle,
     /// `None` if the rate is not limited.
     pub(crate) rate: Option<RateLimit>,
     /// Dropped to close the gate.
@@ -62,7 +60,7 @@ impl Gate {
             lists: bounded(LISTS_MAX),
             slow_lists: bounded(SLOW_LISTS_MAX),
             next_list: Mutex::default(),
-            next_of_group: Mutex::default(),
+            throttle: Throttle::new(),
             rate: has_rate.then(|| RateLimit::new(qps, burst)),
             open: Mutex::new(Some(open)),
             closed,
@@ -86,21 +84,13 @@ impl Gate {
         self.wait(&self.requests, &never())
     }
 
-    /// Blocks until a list of a resource in this API group may start.
-    pub(crate) fn acquire_list(&self, group: &str) -> Result<ListPermit<'_>, Error> {
-        let lock_of_group = self.lock_of_group(group);
-        let _next_of_group = lock_of_group.lock().unwrap_or_else(PoisonError::into_inner);
+    /// Blocks until a list may start.
+    pub(crate) fn acquire_list(&self) -> Result<ListPermit<'_>, Error> {
         let _next = self.next_list.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(ListPermit {
             _of_slow_lists: self.wait(&self.slow_lists, &after(SLOW_LIST_WAIT_MAX))?,
             _of_lists: self.wait(&self.lists, &after(LIST_WAIT_MAX))?,
         })
-    }
-
-    fn lock_of_group(&self, group: &str) -> Arc<Mutex<()>> {
-        let mut locks = self.next_of_group.lock().unwrap_or_else(PoisonError::into_inner);
-        locks.retain(|_, lock| 1 < Arc::strong_count(lock));
-        Arc::clone(locks.entry_ref(group).or_default())
     }
 
     /// Blocks until `limiter` has a free slot. If `timeout` fires first, the permit is granted anyway.
@@ -141,9 +131,9 @@ mod tests {
     #[test]
     fn s3_slow_lists_lose_their_places() {
         let gate = Gate::new(1, 0.0, 0);
-        let slow: Vec<ListPermit<'_>> = (0..LISTS_MAX + 7).map(|_| gate.acquire_list("").unwrap()).collect();
+        let slow: Vec<ListPermit<'_>> = (0..LISTS_MAX + 7).map(|_| gate.acquire_list().unwrap()).collect();
         assert!(gate.lists.1.is_full());
-        drop(gate.acquire_list(""));
+        drop(gate.acquire_list());
         assert!(!gate.lists.1.is_full(), "fast lists no longer wait");
         drop(slow);
         assert!(gate.lists.1.is_empty());
@@ -152,10 +142,9 @@ mod tests {
     #[test]
     fn s3_many_slow_lists_make_the_next_wait_longer() {
         let gate = Gate::new(1, 0.0, 0);
-        let _slow: Vec<ListPermit<'_>> =
-            (0..SLOW_LISTS_MAX).map(|_| gate.acquire_list("").unwrap()).collect();
+        let _slow: Vec<ListPermit<'_>> = (0..SLOW_LISTS_MAX).map(|_| gate.acquire_list().unwrap()).collect();
         let began = Instant::now();
-        drop(gate.acquire_list(""));
+        drop(gate.acquire_list());
         assert!(SLOW_LIST_WAIT_MAX <= began.elapsed());
         assert!(!gate.slow_lists.1.is_full(), "fast lists no longer wait");
     }
@@ -173,6 +162,6 @@ mod tests {
         });
         drop(held);
         assert_eq!(gate.acquire().map(drop), Err(Error::ShutDown));
-        assert_eq!(gate.acquire_list("").map(drop), Err(Error::ShutDown));
+        assert_eq!(gate.acquire_list().map(drop), Err(Error::ShutDown));
     }
 }

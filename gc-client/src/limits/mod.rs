@@ -3,4 +3,6 @@
 pub(crate) mod gate;
 pub(crate) mod options;
 pub(crate) mod rate_limit;
+pub(crate) mod seats;
 pub(crate) mod semaphore;
+pub(crate) mod throttle;

@@ -38,8 +38,8 @@ const PING_CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long an idle connection is kept. It is below the API server's idle timeout of 90 s, so that a request does not
-/// race with the server closing the connection.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// race with the server closing the connection, and below the 50 or 60 s after which a load balancer may forget it.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// The socket buffer sizes (input, output) for watches that use TLS and no proxy. They are small, because a client has
 /// hundreds of watches.

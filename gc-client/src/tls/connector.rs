@@ -17,6 +17,8 @@ use ureq::unversioned::transport::{
 };
 
 use crate::tls::certificates::{SUPPORTED_KEYS, UnsupportedKey, explain_validity};
+use crate::tls::hedge::HedgedConnector;
+use crate::tls::keep_alive::KeepAlive;
 
 /// The name by which log filters select the lines of this module.
 const LOG_TARGET: &str = "gc_client::tls";
@@ -27,12 +29,14 @@ pub(crate) fn agent(
     connector: TlsConnector,
     resolver: CachingResolver,
 ) -> ureq::Agent {
+    let server_host = connector.server_host.clone();
     let chain =
         ().chain(SocksConnector::default())
             .chain(ConnectProxyConnector::default())
             .chain(TcpConnector::default())
             .chain(connector);
-    ureq::Agent::with_parts(config, chain, resolver)
+    let hedged = HedgedConnector { connector: Arc::new(chain), resolver: resolver.clone(), server_host };
+    ureq::Agent::with_parts(config, hedged, resolver)
 }
 
 /// How long resolved addresses are cached before they are refreshed. This is long enough to avoid a DNS lookup per
@@ -153,7 +157,15 @@ impl<In: Transport> Connector<In> for TlsConnector {
         let stream = StreamOwned { conn, sock };
         let (is_watch, output_bytes) = (self.is_watch, self.output_bytes);
         let buffers = plaintext_buffers(is_watch, output_bytes);
-        Ok(Some(Either::B(TlsTransport { buffers, is_watch, output_bytes, unsent: Vec::new(), stream })))
+        let keep_alive = KeepAlive::new(Instant::now());
+        Ok(Some(Either::B(TlsTransport {
+            buffers,
+            is_watch,
+            output_bytes,
+            unsent: Vec::new(),
+            keep_alive,
+            stream,
+        })))
     }
 }
 
@@ -175,6 +187,7 @@ pub(crate) struct TlsTransport {
     /// ureq writes the headers and the body of a request separately. This buffer collects them until ureq waits for the
     /// response, so that a small request is sent as one TLS record.
     unsent: Vec<u8>,
+    keep_alive: KeepAlive,
     stream: StreamOwned<ClientConnection, TransportAdapter>,
 }
 
@@ -191,6 +204,10 @@ impl Transport for TlsTransport {
     fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, ureq::Error> {
         self.send(timeout)?;
         self.stream.sock.set_timeout(timeout);
+        // TLS 1.2 has no key updates, and refuses this.
+        if self.keep_alive.take_due(Instant::now()) && self.stream.conn.refresh_traffic_keys().is_ok() {
+            self.stream.flush()?;
+        }
         // A watch frees its buffers before it blocks, because hundreds of watches are idle most of the time. Other
         // connections keep their buffers, which saves allocating them for each response.
         let has_input =
@@ -201,6 +218,7 @@ impl Transport for TlsTransport {
         self.decrypt()?;
         let amount = self.stream.read(self.buffers.input_append_buf())?;
         self.buffers.input_appended(amount);
+        self.keep_alive.received(Instant::now());
         Ok(amount > 0)
     }
 
@@ -220,6 +238,7 @@ impl TlsTransport {
     fn send(&mut self, timeout: NextTimeout) -> Result<(), ureq::Error> {
         let unsent = std::mem::take(&mut self.unsent);
         if !unsent.is_empty() {
+            self.keep_alive = KeepAlive::new(Instant::now());
             self.stream.sock.set_timeout(timeout);
             self.stream.write_all(&unsent)?;
             // `write_all` does not report all errors of the connection, but `flush` does.

@@ -2,4 +2,6 @@
 
 pub(crate) mod certificates;
 pub(crate) mod connector;
+mod hedge;
+mod keep_alive;
 pub(crate) mod pem;

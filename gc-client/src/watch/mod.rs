@@ -168,16 +168,19 @@ impl Reflector {
     /// The sink is called on this thread, and nothing is read until it returns. A sink that blocks on a full channel
     /// therefore applies backpressure to the server.
     pub fn run(mut self, stop: &Receiver<()>, sink: Sink<'_>) {
+        // Lists have their own limit, and all other work depends on them.
+        self.client = self.client.urgent();
         let client = self.client.clone();
         // The permit counts against the client's limit on concurrent lists. Keep it until the watch that follows the
-        // list is open.
-        let mut permit = None;
+        // list is open. The first one is taken before `ListStarted`, from which the caller counts the time of that list.
+        let Ok(first_permit) = client.gate().acquire_list() else { return };
+        let mut permit = Some(first_permit);
         while !is_stopped(stop) {
             let ControlFlow::Continue(call) = self.list_watch.next_call(sink) else { return };
             if matches!(call, Call::Wait(_)) {
                 permit = None;
             } else if permit.is_none() && needs_permit(&call) {
-                match client.list_permit(&self.resource.path("", "")) {
+                match client.gate().acquire_list() {
                     Ok(taken) if !is_stopped(stop) => permit = Some(taken),
                     Ok(_) | Err(_) => return,
                 }

@@ -12,9 +12,9 @@ use super::monitors::{Monitor, MonitorId, Monitors};
 use super::{DiscoveryTrigger, Notice, Output};
 use crate::State;
 
-/// How long collection waits for the lists of all resources, at startup (S4) and after a restore. It is also how long
-/// collection waits for the watches to reconnect after an outage (S7). After this timeout, collection runs with the
-/// resources that are available.
+/// How long collection waits for the list of a resource after it was sent, at startup (S4) and after a restore. It is
+/// also how long collection waits for the watches to reconnect after an outage (S7). After this timeout, collection runs
+/// with the resources that are available.
 const FIRST_LISTS_WITHIN: Duration = Duration::from_secs(30);
 /// The maximum number of CRDs that are read individually after each discovery response or list of CRDs. A CRD is read
 /// if its kind is missing from discovery. When a server has just started, hundreds of kinds are missing for a few
@@ -118,6 +118,7 @@ impl GraphBuilder {
         }
         let Some(monitor) = self.monitors.get_mut(id) else { return };
         let (now, received_at) = (state.now(), state.clock.received_at());
+        monitor.reader_is_active(received_at);
         match event {
             WatchEvent::ListStarted => state.begin_list(id.source),
             WatchEvent::Ended => state.watches.close(id.source, true, received_at),
@@ -313,6 +314,7 @@ impl GraphBuilder {
                 self.phase = Phase::Restored;
             }
             self.monitors.restart(|_| true, &mut out.notices);
+            self.monitors.await_lists();
             self.first_lists_due = Some(state.now() + FIRST_LISTS_WITHIN);
         }
         update_watches(state, first, out);
@@ -373,6 +375,7 @@ impl GraphBuilder {
         self.look_up_definitions(out);
         if !self.is_discovered {
             self.is_discovered = true;
+            self.monitors.await_lists();
             self.first_lists_due = Some(now + FIRST_LISTS_WITHIN);
             out.notices.push(Notice::Discovered);
         }
@@ -385,7 +388,12 @@ impl GraphBuilder {
         if self.first_lists_due.is_none_or(|due| now < due) {
             return;
         }
-        if self.monitors.are_all_lost() || self.silent_since.is_some() {
+        let lists_due = self.monitors.last_awaited_list_at(now).map(|sent_at| sent_at + FIRST_LISTS_WITHIN);
+        if lists_due.is_some_and(|due| now < due) {
+            // The time in the client's own queue is no failure of a resource. If collection began without a healthy
+            // one, owners in foreground deletion would go before their dependents of this kind.
+            self.first_lists_due = lists_due;
+        } else if self.monitors.are_all_lost() || self.silent_since.is_some() {
             // Keep waiting: the watches cannot reach a server, so workers could not either.
             self.first_lists_due = Some(now + FIRST_LISTS_WITHIN);
         } else if self.monitors.iter().all(|monitor| !monitor.is_synced()) {

@@ -44,6 +44,17 @@ pub struct MonitorId {
     run: u64,
 }
 
+/// The list that collection waits for, at the start or after a restore (S4).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+enum AwaitedList {
+    /// The resource has appeared later.
+    #[default]
+    None,
+    /// The reader waits for its turn, because the client limits the concurrent lists.
+    Queued,
+    SentAt(Duration),
+}
+
 /// One watched resource.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Monitor {
@@ -54,6 +65,8 @@ pub struct Monitor {
     /// The ID of the current reader.
     pub(crate) id: MonitorId,
     is_synced: bool,
+    #[serde(default)]
+    awaited_list: AwaitedList,
     /// Whether the resource was listed namespace by namespace (S11). Collection then does not wait for a complete list,
     /// which may never succeed.
     #[serde(default)]
@@ -121,6 +134,13 @@ impl Monitor {
     pub(crate) fn listed_by_namespace(&mut self) {
         self.lost = 0;
         self.is_listed_by_namespace = true;
+    }
+
+    /// Records that the reader is no longer waiting to send its first list, because it has reported an event.
+    pub(crate) fn reader_is_active(&mut self, now: Duration) {
+        if self.awaited_list == AwaitedList::Queued {
+            self.awaited_list = AwaitedList::SentAt(now);
+        }
     }
 
     /// Records that the watch continues after a failure.
@@ -244,6 +264,24 @@ impl Monitors {
     pub fn are_all_lost(&self) -> bool {
         let mut synced = self.iter().filter(|monitor| monitor.is_synced).peekable();
         synced.peek().is_some() && synced.all(Monitor::is_lost)
+    }
+
+    /// Records that collection waits for a list from each of the readers, which have just been started.
+    pub(crate) fn await_lists(&mut self) {
+        for monitor in self.by_source.values_mut() {
+            monitor.awaited_list = AwaitedList::Queued;
+        }
+    }
+
+    /// When the last of the awaited lists that are still incomplete was sent. `now` if one has not been sent yet.
+    pub(crate) fn last_awaited_list_at(&self, now: Duration) -> Option<Duration> {
+        let incomplete = self.iter().filter(|it| !it.is_synced && !it.is_listed_by_namespace);
+        let sent_at = incomplete.filter_map(|monitor| match monitor.awaited_list {
+            AwaitedList::SentAt(at) => Some(at),
+            AwaitedList::Queued if !monitor.needs_new_reader => Some(now),
+            AwaitedList::Queued | AwaitedList::None => None,
+        });
+        sent_at.max()
     }
 
     /// Restarts the watches that `is_affected` selects, because the server may have been restored from a backup.
@@ -509,6 +547,7 @@ impl Monitors {
     fn start(&mut self, resource: ApiResource, is_restart: bool, notices: &mut Vec<Notice>) {
         let (mut version, mut restores, mut last_decrease_at) = (0, 0, Duration::ZERO);
         let mut is_aggregated = self.expected.is_aggregated(&resource.group, &resource.version);
+        let mut awaited_list = AwaitedList::None;
         let source = match self.monitor_of(&resource) {
             Some(monitor) if monitor.resource == resource && !monitor.needs_new_reader && !is_restart => {
                 return;
@@ -519,6 +558,7 @@ impl Monitors {
                 version = if is_restart { 0 } else { monitor.version };
                 (restores, last_decrease_at) = (monitor.restores, monitor.last_decrease_at);
                 is_aggregated |= monitor.is_aggregated;
+                awaited_list = monitor.awaited_list;
                 monitor.id.source
             }
             None => match self.free_source() {
@@ -534,6 +574,7 @@ impl Monitors {
             resource: resource.clone(),
             id,
             is_synced: false,
+            awaited_list,
             is_listed_by_namespace: false,
             last_error: None,
             lost: 0,

@@ -146,6 +146,7 @@ impl World {
                 self.shows(kind, &WatchEvent::ListDone("50".into()));
                 self.shows(kind, &WatchEvent::Watching);
             }
+            (kind, "begins-list") => self.shows(kind, &WatchEvent::ListStarted),
             (kind, "lists-by-namespace") => {
                 self.shows(kind, &WatchEvent::ListStarted);
                 self.shows(kind, &WatchEvent::NamespacesListed([objects.to_owned()].into()));
@@ -551,6 +552,37 @@ fn s11_owner_skips_a_namespace_that_keeps_failing() {
         > will be tried again in 1000 ms: ConfigMap.v1 ns/o (o) stays: it may have dependents that no watch has shown yet: widgets.example.com
         at 3; widgets.example.com lists-by-namespace other; o is-checked
         > will be tried again in 2000 ms: a read did not find configmaps ns/o, but no watch has shown its deletion
+    "#]]);
+}
+
+/// The client's own queue delays the lists of `secrets` and `widgets`. Only `widgets` hangs.
+#[test]
+fn s4_each_list_gets_its_thirty_seconds() {
+    check(expect![[r#"
+        discovery names configmaps secrets widgets
+        > watches configmaps; watches secrets; watches widgets
+        configmaps lists
+        at 10; widgets begins-list
+        at 30; show status
+        > paused; due at 60
+        at 45; secrets lists
+        at 50; widgets fails; widgets begins-list
+        at 60
+        > collecting: not everything is listed, but 30 s have passed
+    "#]]);
+}
+
+/// Otherwise new definitions could keep collection from ever starting.
+#[test]
+fn s3_later_kinds_do_not_extend_the_start() {
+    check(expect![[r#"
+        discovery names configmaps secrets
+        > watches configmaps; watches secrets
+        configmaps lists; secrets begins-list
+        at 20; discovery names configmaps secrets widgets
+        > watches widgets
+        at 30
+        > collecting: not everything is listed, but 30 s have passed
     "#]]);
 }
 

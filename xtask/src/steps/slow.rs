@@ -4,8 +4,16 @@ use super::gate::CHAOS;
 use super::{CLI, DAEMON, PROGRAMS, SIMULATE, SUITES, Step, Tier, repeat_flag};
 
 /// With those of the gate, these are all chaos scenarios but the ones about fairness.
-const OTHER_CHAOS: [&str; 5] =
-    ["proxy-falls-silent", "proxy-forgets", "half-frozen", "token-rotates", "authority-rotates"];
+const OTHER_CHAOS: [&str; 8] = [
+    "proxy-falls-silent",
+    "proxy-forgets",
+    "half-frozen",
+    "balancer-forgets-idle",
+    "balancer-keeps-frozen",
+    "hanging-start",
+    "token-rotates",
+    "authority-rotates",
+];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// A seed beyond those of the gate.
 const NEW_SEED: &str = "$((10000+RANDOM*32768+RANDOM))";

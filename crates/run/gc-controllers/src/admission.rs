@@ -1,37 +1,44 @@
-//! The waits before a request of the garbage collector: for the rate limit, and for the circuit breaker.
+//! The waits before a request of the garbage collector: for the rate limit, for a seat, and for the circuit breaker.
 
 use std::time::Duration;
 
 use gc_api::Request;
-use gc_client::RateToken;
+use gc_client::{RateToken, Seat};
 use gc_fair::RequestEnd;
 
 use crate::context::Context;
 use crate::not_sent::NotSent;
 use crate::permits::{Permit, Permits};
 
+/// How long a request waits for a seat while the API server is overloaded. The proofs behind a decision last five
+/// seconds, so it is better to decide again than to wait longer.
+const SEAT_WAIT_MAX: Duration = Duration::from_secs(3);
+
 /// Permission to send one request.
 pub(crate) struct Admitted<'a> {
     permit: Permit<'a>,
     /// The request spends this token. A write of a dry run needs none.
     _token: Option<RateToken<'a>>,
+    _seat: Option<Seat<'a>>,
 }
 
 /// Blocks until `request` may be sent.
 ///
 /// # Errors
 ///
-/// The circuit breaker postpones the request, or the program stops.
+/// The request gets no seat, the circuit breaker postpones it, or the program stops.
 pub(crate) fn admit<'a>(
     context: &'a Context,
     permits: &'a Permits,
     request: &Request,
 ) -> Result<Admitted<'a>, NotSent> {
-    // Wait for the rate limit before taking a permit. Otherwise the circuit breaker would count the wait as the server's
-    // response time.
-    let token = context.reaches_server(request).then(|| context.client.wait_for_token());
-    let _token = token.transpose().map_err(|_| NotSent::Stopping)?;
-    Ok(Admitted { permit: permits.acquire(request)?, _token })
+    if !context.reaches_server(request) {
+        return Ok(Admitted { permit: permits.acquire(request)?, _token: None, _seat: None });
+    }
+    // Both waits come before the permit. Otherwise the circuit breaker would count them as the server's response time.
+    let token = context.client.wait_for_token().map_err(|_| NotSent::Stopping)?;
+    let seat = context.client.wait_for_seat(SEAT_WAIT_MAX).ok_or(NotSent::NoSeat)?;
+    Ok(Admitted { permit: permits.acquire(request)?, _token: Some(token), _seat: Some(seat) })
 }
 
 impl Admitted<'_> {

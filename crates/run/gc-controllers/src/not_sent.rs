@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use gc_api::{Outcome, Request};
 
+/// The retry delay of a request without a seat. It is the shortest one that API servers ask for.
+const NO_SEAT_DELAY: Duration = Duration::from_secs(1);
+
 /// Why a request was not sent. Each `Duration` is the retry delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NotSent {
@@ -18,6 +21,8 @@ pub(crate) enum NotSent {
     NameIsBeingRead(Duration),
     /// The attempt needs a slot, and none is free.
     NoSlot(Duration),
+    /// The API server is overloaded, and too many requests are ahead of this one.
+    NoSeat,
     /// The workers were paused after the decision to write.
     Paused,
     Stopping,
@@ -47,6 +52,7 @@ impl NotSent {
                 Outcome::RetryAfter(delay, format!("{target} is being read for another UID"))
             }
             NotSent::NoSlot(delay) => wait_for_slot(delay),
+            NotSent::NoSeat => Outcome::RetryAfter(NO_SEAT_DELAY, "the API server is overloaded".into()),
             NotSent::Paused => retry("collection is paused"),
             NotSent::Stopping => retry("the program stops"),
         }

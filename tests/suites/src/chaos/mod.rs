@@ -13,8 +13,10 @@
 //! - memory, CPU time and the number of requests are within their limits
 //! - gc-daemon has not panicked or exited unexpectedly
 
+mod balancer;
 mod comparison;
 mod fairness;
+mod hanging_start;
 mod hostile;
 mod live_bytes;
 mod pki;

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use crate::chaos::plan::{KINDS, Kind};
 use crate::chaos::scenario_run::{Fault, Figures, ScenarioRun, Setup, Victim};
-use crate::chaos::{fairness, hostile, restarts, rotation, tenant};
+use crate::chaos::{balancer, fairness, hanging_start, hostile, restarts, rotation, tenant};
 use crate::support::failure::{Failure, Result};
 use crate::support::interrupt::sleep;
 use crate::support::proxy::Mode;
@@ -48,6 +48,21 @@ pub const ALL: &[Scenario] = &[
         Ok(())
     }),
     long("half-frozen", "every second connection stays open, but forwards nothing any more", half_frozen),
+    long_alone(
+        "balancer-forgets-idle",
+        "connections without data for a minute are lost",
+        balancer::forgets_idle,
+    ),
+    long_alone(
+        "balancer-keeps-frozen",
+        "a third of old and new connections is silent",
+        balancer::keeps_frozen_server,
+    ),
+    long_alone(
+        "hanging-start",
+        "the first lists of 600 kinds in 60 groups hang",
+        hanging_start::hanging_start,
+    ),
     with_users("token-rotates", "a token is revoked and replaced", rotation::token),
     with_users("certificate-rotates", "the client certificate is replaced", rotation::certificate),
     with_users("authority-rotates", "the server's certificate authority is replaced", rotation::authority),
@@ -80,6 +95,14 @@ const fn alone(
     run: fn(&mut Setup<'_>) -> Result<Figures>,
 ) -> Scenario {
     Scenario { name, description, run: Run::Alone(run), is_long: false }
+}
+
+const fn long_alone(
+    name: &'static str,
+    description: &'static str,
+    run: fn(&mut Setup<'_>) -> Result<Figures>,
+) -> Scenario {
+    Scenario { is_long: true, ..alone(name, description, run) }
 }
 
 const fn with_users(name: &'static str, description: &'static str, fault: Fault) -> Scenario {

@@ -6,7 +6,7 @@ use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use gc_tests::random::Random;
 
@@ -35,6 +35,10 @@ pub enum Mode {
     Truncate,
     /// Stops forwarding in both directions after a random number of bytes from the server. The connection stays open.
     FallSilent,
+    /// Stops forwarding on a connection that has had no data for this time. The connection stays open.
+    ForgetIdle(Duration),
+    /// Forwards nothing on a third of the new connections, which are chosen at random. They stay open.
+    FrozenThird,
 }
 
 /// A running proxy. Dropping it closes all connections.
@@ -65,6 +69,8 @@ struct Connection {
     left: AtomicU64,
     /// Nothing is forwarded any more, but the connection stays open.
     is_silent: AtomicBool,
+    /// When either side has last sent data.
+    active_at: Mutex<Instant>,
     is_closed: AtomicBool,
 }
 
@@ -107,6 +113,15 @@ impl Proxy {
             connection.is_silent.store(true, Ordering::Relaxed);
         }
     }
+
+    /// Like [`Proxy::forget`], for every third connection, and with [`Mode::FrozenThird`] for new ones.
+    pub fn freeze_third(&self) {
+        let mut state = lock(&self.shared.state);
+        state.mode = Mode::FrozenThird;
+        for connection in state.connections.iter().step_by(3) {
+            connection.is_silent.store(true, Ordering::Relaxed);
+        }
+    }
 }
 
 impl Drop for Proxy {
@@ -131,11 +146,14 @@ impl Shared {
             server,
             left: AtomicU64::new(UNLIMITED),
             is_silent: AtomicBool::new(false),
+            active_at: Mutex::new(Instant::now()),
             is_closed: AtomicBool::new(false),
         });
         {
             let mut state = lock(&self.state);
             connection.take_budget(state.mode, &mut state.random);
+            let is_frozen = state.mode == Mode::FrozenThird && state.random.below(3) == 0;
+            connection.is_silent.store(is_frozen, Ordering::Relaxed);
             state.connections.push(connection.clone());
         }
         let forward = |is_from_server| {
@@ -166,6 +184,10 @@ impl Shared {
                 Err(error) => return Err(error),
             };
             let mode = lock(&self.state).mode;
+            let idle = std::mem::replace(&mut *lock(&connection.active_at), Instant::now()).elapsed();
+            if matches!(mode, Mode::ForgetIdle(idle_max) if idle >= idle_max) {
+                connection.is_silent.store(true, Ordering::Relaxed);
+            }
             if let (Mode::Far(latency), false) = (mode, is_from_server) {
                 thread::sleep(latency);
             }
@@ -196,7 +218,9 @@ impl Connection {
                 let magnitude = 6 + random.number_below(12);
                 random.number_below(1 << magnitude)
             }
-            Mode::Pass | Mode::Far(_) | Mode::Cut | Mode::Stall => UNLIMITED,
+            Mode::Pass | Mode::Far(_) | Mode::Cut | Mode::Stall | Mode::ForgetIdle(_) | Mode::FrozenThird => {
+                UNLIMITED
+            }
         };
         self.left.store(left, Ordering::Relaxed);
         if mode == Mode::Cut {

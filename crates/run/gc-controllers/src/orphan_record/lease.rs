@@ -60,7 +60,8 @@ pub(super) struct RecordLease {
 
 impl RecordLease {
     pub(super) fn new(context: &Context, election: &Coordinate) -> RecordLease {
-        let client = context.client.with_response_timeout(RESPONSE_TIMEOUT);
+        // Deletions wait for the record, so it must not wait behind them.
+        let client = context.client.urgent().with_response_timeout(RESPONSE_TIMEOUT);
         RecordLease {
             writer: leader_writer(&client, &context.leadership),
             client,

@@ -1,9 +1,11 @@
 //! Compares deletions while each write to a pod waits for a webhook with `failurePolicy: Ignore`: their time, and the
-//! number of pods that an operator creates as replacements. Then compares deletions whose writes fail.
+//! number of pods that an operator creates as replacements. Then compares deletions whose writes fail, or
+//! get a 429.
 
 mod cases;
 mod failures;
 mod outages;
+mod overload;
 mod play;
 mod tenant;
 
@@ -69,6 +71,19 @@ pub fn run(pair: &mut Pair, filter: &str, tally: &mut Tally) -> Result<()> {
             "{verdict} {}: {ours:.1} {}, with the reference {reference:.1}",
             failure.description, failure.unit
         );
+    }
+    for (number, overload) in overload::ALL.iter().enumerate() {
+        if !overload.description.contains(filter) {
+            continue;
+        }
+        let (reference, ours) = pair.both(|side| {
+            let daemon = (side.name == side_of_daemon).then_some(daemon.as_path());
+            with_new_collector(side, daemon, |_| (overload.play)(side.api(), &format!("overload-{number}")))
+        })?;
+        let has_passed = ours <= reference.mul_f64(TIME_RATIO_MAX) + play::POLL_INTERVAL;
+        tally.add(has_passed);
+        let verdict = if has_passed { "ok" } else { "FAILED" };
+        println!("{verdict} {}: {ours:.1?}, with the reference {reference:.1?}", overload.description);
     }
     Ok(())
 }
