@@ -203,8 +203,8 @@ fn play(outage: &Outage, rule: &mut dyn Rule, end_min: f64) -> Played {
     let mut played = Played { ended_at: 0.0, failures: Vec::new() };
     let mut phases = vec![Phase::Ready; outage.items.len()];
     let mut queue = Queue::default();
-    for item in 0..outage.items.len() {
-        queue.add(rule.flow(outage.items[item].group), item);
+    for (number, item) in outage.items.iter().enumerate() {
+        queue.add(rule.flow(item.group), number);
     }
     let mut left = outage.items.iter().filter(|item| !item.never_recovers).count();
     let mut events = BTreeSet::from([(Duration::ZERO, Event::Tick)]);
