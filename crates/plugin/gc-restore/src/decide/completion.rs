@@ -40,7 +40,7 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
         decision.findings.push(DiskFinding::Imported);
         return Decision { next: Some(next), ..decision };
     }
-    if let Some(decision) = rollout::resume(live) {
+    if let Some(decision) = rollout::resume(view, &item.key, live) {
         return decision;
     }
     let mut patch = patch_for(live);

@@ -103,7 +103,7 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
     decision.findings.extend(unowned_fields(item));
     decision.findings.extend(history.refused.iter().copied().map(ObjectFinding::Reallocated));
     decision.delay =
-        unready_service(view, item).or_else(|| rollout::starting_pod(view, index)).map(Finding::from);
+        unready_service(view, item).or_else(|| rollout::starting_daemon(view, index)).map(Finding::from);
     let first =
         bind_volume(view, item, &mut decision, &mut creation).or_else(|| import(view, item, &mut decision));
     // A sync is quicker than the restore once the old namespace is gone, and its claims would get empty disks.

@@ -288,6 +288,8 @@ pub(crate) enum Wait {
     FirstRevision,
     /// This pod of a DaemonSet has an earlier revision, and is not available yet.
     OldPod(Key),
+    /// The same for a StatefulSet, which keeps its first template meanwhile.
+    OldReplica(Key),
     Refused(RequestError),
     Conflict(RequestError),
     /// Patches succeed, and are needed again.

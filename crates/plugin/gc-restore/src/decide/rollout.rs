@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::decide::findings::{ObjectFinding, Wait};
 use crate::decide::write::Method;
 use crate::decide::{Action, Decision, Next};
-use crate::key::DAEMON_SET;
+use crate::key::{DAEMON_SET, Key};
 use crate::live::view::View;
 use crate::object::{merge_patch, patch_for, set};
 use crate::saved::rollouts::{self, POSTPONED};
@@ -31,11 +31,19 @@ pub(crate) fn hold_members(view: &View<'_>, decisions: &mut [Decision<'_>]) {
     }
 }
 
-/// The controller of a DaemonSet replaces all outdated pods that are not available at once, which would finish a stalled
-/// rollout. So those that were ready get time to start.
-pub(super) fn starting_pod(view: &View<'_>, index: usize) -> Option<Wait> {
+/// The outdated pods of a DaemonSet that were ready get time to start before it is created.
+pub(super) fn starting_daemon(view: &View<'_>, index: usize) -> Option<Wait> {
+    if view.archive.items[index].key.kind() != DAEMON_SET {
+        return None;
+    }
+    starting_pod(view, index).map(Wait::OldPod)
+}
+
+/// An outdated pod that was ready, and is not available yet. The controller would replace all such pods at once, which
+/// would finish a stalled rollout.
+fn starting_pod(view: &View<'_>, index: usize) -> Option<Key> {
     let set = &view.archive.items[index];
-    if set.key.kind() != DAEMON_SET || set.object.text("spec.updateStrategy.type") == "OnDelete" {
+    if !rollouts::replaces_unavailable_pods(set) {
         return None;
     }
     let ready_s = set.object["spec"]["minReadySeconds"].as_i64().unwrap_or(0);
@@ -45,21 +53,26 @@ pub(super) fn starting_pod(view: &View<'_>, index: usize) -> Option<Wait> {
         is_ready(pod) && (ready_s == 0 || since_s.saturating_add(ready_s) < now_s)
     };
     let pods = view.order.rollouts.members_of(index).map(|member| &view.archive.items[member]);
-    let mut old = pods.filter(|pod| is_ready(&pod.object) && rollouts::is_outdated(pod, set));
+    let mut old = pods.filter(|pod| is_ready(&pod.object) && rollouts::is_due_for_update(pod, set));
     let starting = old.find(|pod| view.staying(&pod.key).is_some_and(|live| !is_available(live)))?;
-    Some(Wait::OldPod(starting.key.clone()))
+    Some(starting.key.clone())
 }
 
 fn is_ready(pod: &Value) -> bool {
     pod.condition("Ready")["status"] == "True"
 }
 
-/// Gives a StatefulSet its saved template, once the controller has recorded the first one. `None` if it has that.
-pub(super) fn resume<'a>(live: &Value) -> Option<Decision<'a>> {
+/// Gives a StatefulSet its saved template, once the controller has recorded the first one, and would leave the old pods
+/// alone. `None` if it has that template.
+pub(super) fn resume<'a>(view: &View<'_>, key: &Key, live: &Value) -> Option<Decision<'a>> {
     let resumed = rollouts::resumed(live)?;
     let mut decision = Decision::because(Action::Update, ObjectFinding::Continued);
     if live.text("status.currentRevision").is_empty() {
         decision.wait = Some(Wait::FirstRevision.into());
+        return Some(decision);
+    }
+    if let Some(pod) = view.archive.find(key).and_then(|index| starting_pod(view, index)) {
+        decision.wait = Some(Wait::OldReplica(pod).into());
         return Some(decision);
     }
     let mut patch = patch_for(live);

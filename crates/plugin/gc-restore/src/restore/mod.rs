@@ -50,6 +50,7 @@ use crate::saved::completed_runs;
 use crate::saved::embedded::Replacements;
 use crate::saved::order::{Order, Stage, stage};
 use crate::saved::progress_mark::receiver_of;
+use crate::saved::rollouts::is_postponed;
 use crate::saved::selection::keep_selected;
 
 /// Owners are read again before a write if the last read is older. The user may have thought long about the plan.
@@ -207,6 +208,12 @@ impl Restore {
             keys.extend(webhook_endpoints(&self.archive, item));
             if item.key.kind() == ENDPOINTS {
                 keys.insert(Key::new(SERVICE, &item.key.namespace, &item.key.name));
+            }
+        }
+        // A StatefulSet gets its saved template when its old pods are ready.
+        for (pod, set) in self.order.rollouts.members() {
+            if self.live.object(&self.archive.items[set].key).is_some_and(is_postponed) {
+                keys.insert(self.archive.items[pod].key.clone());
             }
         }
         for (key, object) in self.live.objects() {
@@ -436,6 +443,9 @@ impl Restore {
         for (item, decision) in self.archive.items.iter().zip(decisions).filter(|(_, it)| it.wait.is_some()) {
             if decision.wait == Some(Wait::FirstRevision.into()) {
                 keys.insert(item.key.clone());
+            }
+            if let Some(Finding::Wait(Wait::OldReplica(pod))) = &decision.wait {
+                keys.extend([item.key.clone(), pod.clone()]);
             }
             // The claim is read again too, because the policy must not return if it is deleted meanwhile.
             keys.extend(volume_of(item).into_iter().flat_map(|volume| [volume, item.key.clone()]));

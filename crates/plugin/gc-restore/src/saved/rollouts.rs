@@ -124,10 +124,33 @@ pub(crate) fn is_outdated(member: &Item, workload: &Item) -> bool {
     }
 }
 
+/// Whether the controller replaces outdated pods that are not available, however many others are missing. From
+/// Kubernetes 1.37, that of a StatefulSet with `Parallel` does.
+pub(crate) fn replaces_unavailable_pods(set: &Item) -> bool {
+    let is_parallel =
+        set.key.kind() == DAEMON_SET || set.object.text("spec.podManagementPolicy") == "Parallel";
+    is_parallel && set.object.text("spec.updateStrategy.type") != "OnDelete"
+}
+
+/// Whether a pod is outdated, and no partition holds it back.
+pub(crate) fn is_due_for_update(pod: &Item, set: &Item) -> bool {
+    let spec = &set.object["spec"];
+    let partition = spec["updateStrategy"]["rollingUpdate"]["partition"].as_u64().unwrap_or(0);
+    let first = spec["ordinals"]["start"].as_u64().unwrap_or(0);
+    let ordinal = pod.key.name.rsplit('-').next().and_then(|it| it.parse::<u64>().ok());
+    let is_held_back = ordinal.is_some_and(|ordinal| ordinal.saturating_sub(first) < partition);
+    is_outdated(pod, set) && !is_held_back
+}
+
 /// Whether the controller would not begin with the latest revision, whatever the members run.
 fn is_held(workload: &Item) -> bool {
     let is_paused = workload.object["spec"]["paused"] == true;
-    is_paused || is_between_revisions(workload) || workload.object.annotation(POSTPONED).is_some()
+    is_paused || is_between_revisions(workload) || is_postponed(&workload.object)
+}
+
+/// Whether a StatefulSet still has its first template.
+pub(crate) fn is_postponed(set: &Value) -> bool {
+    set.annotation(POSTPONED).is_some()
 }
 
 /// With `OnDelete`, the current revision has no effect, and can stay behind for ever.

@@ -56,6 +56,13 @@ pub(super) fn wait(wait: &Wait, options: &Options) -> Remark {
                 "{pod} is not ready yet; the DaemonSet gives such pods the latest revision when it starts"
             ),
         ),
+        Wait::OldReplica(pod) => Remark::note(
+            Reason::PodNotReady,
+            format!(
+                "{pod} is not ready yet, and would be replaced; until a run finds it ready, the StatefulSet has its \
+                 earlier template and the strategy OnDelete"
+            ),
+        ),
         Wait::Refused(error) => Remark::note(Reason::Refused, &error.message),
         Wait::Conflict(error) => Remark::note(Reason::Conflict, &error.message),
         Wait::Undone => Remark::note(Reason::Conflict, "somebody else keeps undoing the change"),

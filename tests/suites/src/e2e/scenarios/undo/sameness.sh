@@ -64,7 +64,15 @@ stalled_rollouts() {
     soon runs statefulset '15 16'; soon runs deployment '15 15 15 16'
     gc 0 delete statefulset/statefulset deployment/deployment --yes --save saved.yaml
     soon has_no pods
-    gc 0 restore -f saved.yaml --yes
+    # From Kubernetes 1.37, the controller would replace the old pod while it is not ready.
+    gc 1 restore -f saved.yaml --yes --timeout 5s; said "statefulset-0 is not ready yet"
+    runs statefulset '15 16' || fail "the rollout has gone on"
+    rm output
+    gc 0 restore -f saved.yaml --yes &
+    soon grep -qs "is not ready yet" output
+    has statefulset/statefulset .spec.updateStrategy.type OnDelete || fail "the second run has not waited"
+    make_ready pod/statefulset-0
+    wait $!
     soon has statefulset/statefulset .status.observedGeneration 2
     soon has deployment/deployment .status.updatedReplicas 1
     soon runs statefulset '15 16'; soon runs deployment '15 15 15 16'
