@@ -82,6 +82,10 @@ impl World {
         self.send(&Request::get(LEASE))["metadata"]["annotations"].clone()
     }
 
+    fn annotation_keys(&self) -> Vec<String> {
+        self.annotations().as_object().unwrap().keys().cloned().collect()
+    }
+
     /// Waits until the Lease names this many held deletions, and returns their keys.
     fn wait_for_holds(&self, count: usize) -> Vec<String> {
         let keys = || -> Vec<String> {
@@ -295,7 +299,7 @@ fn r5_keep_removes_the_references() {
     );
     world.settle();
     assert_eq!(world.objects(), "config data-1 data-2 password<config");
-    assert!(world.annotations().as_object().is_none_or(|it| it.is_empty()), "{}", world.annotations());
+    assert_eq!(world.annotation_keys(), ["gc-daemon/leader-settings"]);
 }
 
 #[test]
@@ -509,7 +513,7 @@ fn r5_confirm_deletes_what_was_shown() {
         "#]],
     );
     until("all are deleted", || world.objects().is_empty());
-    assert!(world.annotations().as_object().is_none_or(|it| it.is_empty()), "{}", world.annotations());
+    assert_eq!(world.annotation_keys(), ["gc-daemon/leader-settings"]);
 }
 
 #[test]

@@ -35,7 +35,7 @@ pub struct FailedWrites<T> {
 }
 
 /// The resource and the namespace of an object, as numbers that the caller chooses.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WriteGroup {
     /// Identifies the resource.
     pub resource: u64,
@@ -93,8 +93,11 @@ impl<T: Clone + Eq + Hash> FailedWrites<T> {
         lines.namespaces.entry(group.namespace).or_default().insert(failure.rank, object.clone());
         // The object counts for its own turn.
         self.objects.insert(object.clone(), failure);
+        let turn = self.turn(group);
+        // The limit may be lower than at the last failure.
+        failure.due_at = failure.due_at.min(now + back_off_max.max(turn));
         if failure.due_at <= now {
-            failure.due_at = now + failure.back_off.min(back_off_max).max(self.turn(group));
+            failure.due_at = now + failure.back_off.min(back_off_max).max(turn);
             failure.back_off = (2 * failure.back_off).min(BACK_OFF_MAX);
         }
         self.objects.insert(object.clone(), failure);

@@ -52,6 +52,10 @@ fn d14_lone_object_has_the_delays_of_client_go() {
 #[test]
 fn o2_back_off_can_have_a_lower_limit() {
     assert_eq!(delays(&mut FailedWrites::default(), 1, s(53), 16)[14..], [s(53), s(53)]);
+
+    let mut writes = FailedWrites::default();
+    let due_at: Duration = delays(&mut writes, 1, BACK_OFF_MAX, 20).iter().sum();
+    assert_eq!(writes.add(&1, in_namespace(0), s(53), due_at - s(900)), s(53), "it applies at once");
 }
 
 #[test]

@@ -32,9 +32,9 @@ pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -
         shared.record_signals.wake();
     }
     let Outcome::Retry(reason) = &outcome else { return Some(outcome) };
-    // The dependents that a sweep has found are released when their owner has left the graph.
+    // `FailedWrites` keeps only objects in the graph. After a sweep, the owner may have left it, and has the queue's back-off.
     let owner = shared.state().graph().get(uid).map(Node::coordinate);
-    notes.write_group = Some(owner.as_ref().map_or_default(|it| shared.write_group(&it.kind, &it.namespace)));
+    notes.write_group = owner.as_ref().map(|it| shared.write_group(&it.kind, &it.namespace));
     // Retries are rate-limited, and so are these events.
     if FAILURES_MIN <= shared.to_orphan.num_requeues(uid) + 1
         && let Some(owner) = owner
