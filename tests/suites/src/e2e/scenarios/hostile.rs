@@ -106,7 +106,8 @@ pub fn undecodable_object(world: &mut World<'_>) -> Result<()> {
     let neighbor = world.object(&gadgets, "neighbor").in_namespace(&hostile).create()?;
     let kept = world.config_map("kept").in_namespace(&hostile).owner(&neighbor).create()?;
     world.start_collector()?;
-    let spec = r#"{"a":"#.repeat(9_998) + "1" + &"}".repeat(9_998);
+    // Its managed fields then exceed Go's 10,000 levels. With Go 1.27, a server cannot even encode 9,998.
+    let spec = r#"{"a":"#.repeat(9_995) + "1" + &"}".repeat(9_995);
     let deep = json!({ "apiVersion": gadgets.api_version(), "kind": "Gadget", "metadata": { "name": "z" }, "spec": "SPEC" });
     let (deep, json) = (deep.to_string().replace(r#""SPEC""#, &spec), "application/json");
     world.api().send(Method::POST, &gadgets.path(&hostile, ""), json, json, deep.as_bytes())?;
