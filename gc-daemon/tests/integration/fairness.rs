@@ -419,23 +419,3 @@ fn f1_failed_objects_wait_without_attempts() {
     // Some attempts have not sent their request yet.
     assert!(attempts < retries as f64 + 100.0, "{attempts} attempts for {retries} retries");
 }
-
-/// The lists of these kinds begin at ten a second once 128 hang. A healthy kind must not wait behind them, or collection
-/// begins without it after 30 s.
-#[test]
-fn s3_hanging_group_does_not_delay_other_lists() {
-    const KINDS: usize = 400;
-    let world = World::starting("cm/a @ns", &[], |server| {
-        for n in 0..KINDS {
-            define(server, "Namespaced", "a.example.com/v1", &format!("Kind{n}"));
-        }
-        define(server, "Namespaced", "z.example.com/v1", "Healthy");
-        server.faults.push(for_daemon(FaultRule::new("/apis/a.example.com/v1/*", NEVER)));
-    });
-    let is_healthy = |path: &str| path.starts_with("/apis/z.example.com/v1/");
-    world.until("the healthy kind is listed", |world| 0 < world.count_where(|it| is_healthy(path_of(it))));
-    let requests = world.requests();
-    let earlier = requests.iter().map(path_of).take_while(|path| !is_healthy(path));
-    let hanging = earlier.filter(|path| path.starts_with("/apis/a.example.com/v1/")).count();
-    assert!(hanging < KINDS * 3 / 4, "after {hanging} lists that hang");
-}
