@@ -213,7 +213,7 @@ fn trusted(cluster: &Cluster, mut pods: Vec<Value>) -> Result<Vec<Value>, Forwar
             "resourceAttributes": {"verb": "list", "group": "*", "resource": "*"},
         });
         match cluster.client.review(Review::SubjectAccess, &spec) {
-            Ok(status) => allowed.extend(Some(account).filter(|_| status["allowed"] == true)),
+            Ok(status) => allowed.extend((status["allowed"] == true).then_some(account)),
             Err(_) => break,
         }
     }
