@@ -471,7 +471,7 @@ fn x1_creating_a_missing_namespace_names_its_data() {
         > widget.acme.io/blue has been terminating for 3d and is stuck. It needs manual action.
         >
         > No finalizer can be removed from widget.acme.io/blue, because every change is refused
-        >   Reason     the namespace shop no longer exists, probably because its finalizer was removed by force, and the API server changes no object in a missing namespace
+        >   Reason     the namespace shop no longer exists, probably because its finalizer was removed by force; up to Kubernetes 1.36, the API server changes no object in a missing namespace
         >   Destroys   when the namespace exists again, and all deletions in it go on:
         >                the data of persistentvolumeclaim/data, in persistentvolume/disk-d
         >   Keep       to keep the data, first retain the volumes, also in Git if they come from there:
@@ -502,7 +502,7 @@ fn x1_creating_a_missing_namespace_names_its_data() {
         >   Destroys   perhaps the data of objects that cannot be listed: persistentvolumeclaims
         >
         > No finalizer can be removed from configmap/a, because every change is refused
-        >   Reason     the namespace shop no longer exists, probably because its finalizer was removed by force, and the API server changes no object in a missing namespace
+        >   Reason     the namespace shop no longer exists, probably because its finalizer was removed by force; up to Kubernetes 1.36, the API server changes no object in a missing namespace
         >   Destroys   when the namespace exists again, and all deletions in it go on: perhaps the data of objects that cannot be listed: persistentvolumeclaims
         >   Fix        create the namespace again; all deletions in it then go on, and workloads that were left in it can start pods:
         >                kubectl create namespace shop --kubeconfig=KUBECONFIG
@@ -532,7 +532,7 @@ fn x1_missing_namespace_names_its_leftovers() {
         > namespace/shop does not exist.
         >
         > Left in the missing namespace: configmap/a -n shop, persistentvolumeclaim/data -n shop
-        >   Reason     the namespace shop no longer exists, probably because its finalizer was removed by force, and the API server changes no object in a missing namespace
+        >   Reason     the namespace shop no longer exists, probably because its finalizer was removed by force; up to Kubernetes 1.36, the API server changes no object in a missing namespace
         >   Destroys   when the namespace exists again, and all deletions in it go on:
         >                the data of persistentvolumeclaim/data -n shop, in persistentvolume/disk-d
         >   Keep       to keep the data, first retain the volumes, also in Git if they come from there:

@@ -1,4 +1,4 @@
-cause: Somebody has removed the finalizer of the namespace. The API server changes no object that was left in it.
+cause: Somebody has removed the finalizer of the namespace. From Kubernetes 1.37, the objects that were left in it can still be changed.
 operators:
   ledger: {uninstalled: 2h, leaves: [leases]}
 objects:
@@ -8,11 +8,11 @@ objects:
     controller: manager
     finalizers: [ledger.example/close]
     deleted: 2h
-symptom: {patch: Account forced/alice, error: namespaces "forced" not found}
 why: accounts.ledger.example/alice -n forced
 expect:
   outlook: [Stuck]
-  cause: [namespace forced no longer exists]
-  step: [kubectl create namespace forced, kubectl gc release ... alice]
+  cause: [ledger.example/close]
+  step: [kubectl gc release ... alice]
+  never: [kubectl create namespace]
 follow:
-  run: [create namespace, release ... alice]
+  run: [release ... alice]

@@ -56,7 +56,7 @@ pub(super) fn refused_update(facts: &Facts, object: &Value) -> Option<Finding> {
     })
 }
 
-/// A namespace that was finalized by force leaves its objects in etcd, and the API server refuses to change them.
+/// A namespace that was finalized by force leaves its objects in etcd. Up to 1.36, the API server refuses to change them.
 fn without_namespace(facts: &Facts, id: &ObjectId, code: u16, error: &str) -> Option<Finding> {
     let is_reported = code == 404 && error == format!("namespaces {:?} not found", id.namespace);
     // A user who may not patch the object gets that error first.

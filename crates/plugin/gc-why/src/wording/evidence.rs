@@ -116,8 +116,8 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::Unchanged(since_s) => Reason.says(format!("nothing shows any progress in the last {}", view.age(*since_s))),
         Evidence::UpdatesRefused => Reason.says("the controller cannot remove its finalizer while changes are refused"),
         Evidence::NamespaceGone(name) => Reason.says(format!(
-            "the namespace {name} no longer exists, probably because its finalizer was removed by force, and the API \
-             server changes no object in a missing namespace"
+            "the namespace {name} no longer exists, probably because its finalizer was removed by force; up to \
+             Kubernetes 1.36, the API server changes no object in a missing namespace"
         )),
         Evidence::KeepNeedsNamespace => Label::Keep.says(
             "a patch of an object in the missing namespace is refused, so stop the controller of that object, create the \
