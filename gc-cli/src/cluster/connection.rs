@@ -60,6 +60,8 @@ pub(crate) struct Connection {
     server: Option<String>,
     #[arg(long, global = true, hide = true, value_name = "NAME")]
     tls_server_name: Option<String>,
+    #[arg(long, global = true, hide = true, value_name = "URL")]
+    proxy_url: Option<String>,
     #[arg(long, global = true, hide = true, value_name = "FILE")]
     certificate_authority: Option<String>,
     #[arg(long, global = true, hide = true, value_parser = parse_boolean, optional_value = "true")]
@@ -136,6 +138,7 @@ impl Connection {
         flags.user = text(&self.user);
         flags.server = text(&self.server);
         flags.tls_server_name = text(&self.tls_server_name);
+        flags.proxy_url = text(&self.proxy_url);
         flags.certificate_authority = text(&self.certificate_authority);
         flags.insecure_skip_tls_verify = self.insecure_skip_tls_verify;
         flags.client_certificate = text(&self.client_certificate);
@@ -197,6 +200,7 @@ impl Connection {
             ("user", &self.user),
             ("server", &self.server),
             ("tls-server-name", &self.tls_server_name),
+            ("proxy-url", &self.proxy_url),
             ("certificate-authority", &self.certificate_authority),
             ("client-certificate", &self.client_certificate),
             ("client-key", &self.client_key),
@@ -227,6 +231,7 @@ impl Connection {
         let unsupported = [
             ("--cluster", is_set(&self.cluster)),
             ("--user", is_set(&self.user)),
+            ("--proxy-url", is_set(&self.proxy_url)),
             ("--client-certificate", is_set(&self.client_certificate)),
             ("--client-key", is_set(&self.client_key)),
             ("--username", is_set(&self.username)),

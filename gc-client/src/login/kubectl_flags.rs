@@ -23,6 +23,8 @@ pub struct KubectlFlags {
     pub server: String,
     /// `--tls-server-name`
     pub tls_server_name: String,
+    /// `--proxy-url`
+    pub proxy_url: String,
     /// `--certificate-authority`
     pub certificate_authority: String,
     /// `--insecure-skip-tls-verify`

@@ -10,6 +10,7 @@ use crate::login::exec::Terminal;
 use crate::login::kubectl_flags::KubectlFlags;
 use crate::settings::environment::Environment;
 use crate::settings::error::{ConfigError, Location};
+use crate::settings::secret::Secret;
 use crate::tls::pem::TlsSettings;
 
 impl Merged {
@@ -79,6 +80,9 @@ impl Config {
         if !matches!(auth, Auth::None) {
             self.auth = auth;
         }
+        if let Some(url) = non_empty(&cluster.value.proxy_url) {
+            self.proxy = Some((Secret::new(url), cluster.location("proxy-url")));
+        }
         self.impersonate = user::impersonation(&user)?;
         self.asks_for_gzip = !flags.disable_compression;
         Ok(self)
@@ -102,6 +106,9 @@ impl Entry<Cluster> {
         }
         if let Some(name) = self.note("tls-server-name", "--tls-server-name", &flags.tls_server_name) {
             self.value.tls_server_name = Some(name);
+        }
+        if let Some(url) = self.note("proxy-url", "--proxy-url", &flags.proxy_url) {
+            self.value.proxy_url = Some(url);
         }
         let authority =
             self.note("certificate-authority", "--certificate-authority", &flags.certificate_authority);

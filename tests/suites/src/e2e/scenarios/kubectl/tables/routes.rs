@@ -22,6 +22,10 @@ pub const ROWS: &[Row] = &[
     row("proxy-url")
         .cluster("server: $FAR_SERVER, certificate-authority: $PKI/ca.crt, proxy-url: $PROXY")
         .via("proxy"),
+    row("--proxy-url wins over the kubeconfig")
+        .cluster("server: $FAR_SERVER, certificate-authority: $PKI/ca.crt, proxy-url: $UNUSED")
+        .typed("cm/a --proxy-url $PROXY")
+        .via("proxy"),
     row("a proxy with a password")
         .cluster(FAR)
         .setup("export HTTPS_PROXY=http://me:p%40ss@${PROXY#http://}")
