@@ -12,6 +12,9 @@ mod play;
 use std::error::Error;
 use std::process::ExitCode;
 
+// Cargo.toml says why these are dependencies.
+use {chacha20 as _, getrandom as _};
+
 const USAGE: &str = "\
 Usage:
   cargo xtask demo               Show in a few seconds what a garbage collector does
