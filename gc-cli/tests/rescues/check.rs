@@ -78,6 +78,9 @@ impl World {
 
     pub fn judge_request(&mut self, server: &ApiServer, request: &Request) {
         let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        if request.method == Method::Post && body.kind() == "Pod" {
+            self.check.violations.push(format!("PodCreated: {} has a controller", body.name()));
+        }
         if request.method == Method::Post && body.has_finalizer(SOURCE_PROTECTION) {
             self.check.violations.push(format!("StaleProtection: {} can never be deleted", body.name()));
         }

@@ -173,7 +173,8 @@ impl World {
 
     fn reconcile(&mut self, server: &mut ApiServer, application: &Value) {
         let owners = controlled_by(application);
-        for (ordinal, name) in self.setup.claims().into_iter().enumerate() {
+        let replicas = application["spec"]["replicas"].as_u64().unwrap() as usize;
+        for (ordinal, name) in self.setup.claims().into_iter().enumerate().take(replicas) {
             let pod = name.trim_start_matches("data-");
             match CLAIM.get(server, &name) {
                 None => {

@@ -1,6 +1,7 @@
 //! The rollouts of the StatefulSet `db`, the Deployment `web` and the DaemonSet `agent`. Their controllers act like those
-//! of Kubernetes 1.36, with the pod management `Parallel`.
+//! of Kubernetes 1.37, with the pod management `Parallel`.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use gc_api::ObjectExt;
@@ -57,8 +58,26 @@ pub fn pods_of(server: &ApiServer, app: &str) -> Vec<Arc<Value>> {
     pods
 }
 
+fn is_broken(pod: &Value) -> bool {
+    image(pod).ends_with(BROKEN)
+}
+
 fn is_ready(pod: &Value) -> bool {
-    !image(pod).ends_with(BROKEN)
+    pod.condition("Ready")["status"] == "True"
+}
+
+pub fn run_kubelet(server: &mut ApiServer) {
+    let status = json!({"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]});
+    for pod in POD.list(server).iter().filter(|pod| !is_ready(pod) && !is_broken(pod)) {
+        POD.set_status(server, pod.name(), &status);
+    }
+}
+
+/// The images to which `kubectl rollout undo` can go, and the present ones.
+pub fn history(server: &ApiServer) -> BTreeSet<String> {
+    let revisions = [REVISION.list(server), REPLICA_SET.list(server)].concat();
+    let owned = revisions.iter().filter(|revision| revision.controller().is_some());
+    owned.map(|revision| revision.name().to_owned()).collect()
 }
 
 pub fn controlled_by(owner: &Value) -> Value {
@@ -97,8 +116,7 @@ impl Rollouts {
         if self.agent == Rollout::Manual {
             spec["updateStrategy"] = on_delete;
         }
-        let metadata = json!({"annotations": {TEMPLATE_GENERATION: "2"}});
-        DAEMON_SET.patch(server, "agent", &json!({"metadata": metadata, "spec": spec}));
+        DAEMON_SET.patch(server, "agent", &json!({ "spec": spec }));
     }
 }
 
@@ -138,38 +156,60 @@ fn adopt(server: &mut ApiServer, owner: &Value, kind: Kind, objects: &[Arc<Value
     }
 }
 
-fn sync_stateful_set(server: &mut ApiServer, set: &Value) {
+/// Returns the name of the ControllerRevision with the template of `set`, which gets the highest number.
+fn sync_revisions(server: &mut ApiServer, set: &Value) -> String {
     let template = &set["spec"]["template"];
-    let update = revision_of(template);
-    if REVISION.get(server, &update).is_none() {
-        let mut data = json!({"spec": {"template": template}});
-        data["spec"]["template"]["$patch"] = "replace".into();
-        let metadata = json!({"ownerReferences": controlled_by(set)});
-        let number = REVISION.list(server).len() + 1;
-        REVISION.create(server, &update, json!({"metadata": metadata, "data": data, "revision": number}));
+    let name = revision_of(template);
+    let mut revisions = REVISION.list(server);
+    revisions.retain(|revision| revision.name().starts_with(set.name()));
+    adopt(server, set, REVISION, &revisions);
+    let others = revisions.iter().filter(|revision| revision.name() != name);
+    let number = others.map(|revision| revision.number("revision")).max().unwrap_or(0) + 1;
+    match REVISION.get(server, &name) {
+        Some(revision) if revision.number("revision") >= number => {}
+        Some(_) => REVISION.patch(server, &name, &json!({"revision": number})),
+        None => {
+            let mut data = json!({"spec": {"template": template}});
+            data["spec"]["template"]["$patch"] = "replace".into();
+            let metadata = json!({"ownerReferences": controlled_by(set), "labels": {HASH: name}});
+            REVISION.create(server, &name, json!({"metadata": metadata, "data": data, "revision": number}));
+        }
     }
+    name
+}
+
+/// A rolling update replaces all `outdated` pods that are not ready, or else the last one if all `pods` are.
+fn roll(server: &mut ApiServer, pods: &[Arc<Value>], outdated: &[&Arc<Value>]) {
+    for pod in outdated.iter().filter(|pod| !is_ready(pod)) {
+        POD.delete(server, pod.name());
+    }
+    if let Some(pod) = outdated.last().filter(|_| pods.iter().all(|pod| is_ready(pod))) {
+        POD.delete(server, pod.name());
+    }
+}
+
+fn sync_stateful_set(server: &mut ApiServer, set: &Value) {
+    let update = sync_revisions(server, set);
     let pods = pods_of(server, "db");
     adopt(server, set, POD, &pods);
 
     let is_rolling = set["spec"]["updateStrategy"]["type"] == "RollingUpdate";
     let updated = pods.iter().filter(|pod| pod.label(HASH) == Some(&update)).count();
-    let is_complete =
-        is_rolling && set["spec"]["replicas"] == updated && pods.iter().all(|pod| is_ready(pod));
+    let ready = pods.iter().filter(|pod| is_ready(pod)).count();
+    let is_complete = is_rolling && set["spec"]["replicas"] == updated && ready == updated;
     let mut current = set.text("status.currentRevision");
     if is_complete || current.is_empty() || REVISION.get(server, current).is_none() {
         current = &update;
     }
     let status = json!({
-        "currentRevision": current, "updateRevision": update, "updatedReplicas": updated,
-        "observedGeneration": set["metadata"]["generation"],
+        "currentRevision": current, "updateRevision": update, "replicas": pods.len(), "updatedReplicas": updated,
+        "readyReplicas": ready, "observedGeneration": set["metadata"]["generation"],
     });
     SET.set_status(server, "db", &status);
 
-    if is_rolling && set["spec"]["replicas"] == pods.len() && pods.iter().all(|pod| is_ready(pod)) {
-        let outdated = pods.iter().skip(partition(set)).rfind(|pod| pod.label(HASH) != Some(&update));
-        if let Some(pod) = outdated {
-            POD.delete(server, pod.name());
-        }
+    if is_rolling && set["spec"]["replicas"] == pods.len() {
+        let outdated = pods.iter().skip(partition(set)).filter(|pod| pod.label(HASH) != Some(&update));
+        roll(server, &pods, &Vec::from_iter(outdated));
     }
 }
 
@@ -202,7 +242,7 @@ fn sync_deployment(server: &mut ApiServer, deployment: &Value) {
     let newest = revision_of(&template);
     template["metadata"]["labels"]["pod-template-hash"] = newest.as_str().into();
     let old = Vec::from_iter(sets.iter().filter(|set| set.name() != newest && set["spec"]["replicas"] != 0));
-    let is_stalled = !old.is_empty() && !is_ready(&template);
+    let is_stalled = !old.is_empty() && is_broken(&template);
     if REPLICA_SET.get(server, &newest).is_none() {
         let annotations = json!({"deployment.kubernetes.io/revision": (sets.len() + 1).to_string()});
         let metadata = json!({"ownerReferences": controlled_by(deployment), "annotations": annotations});
@@ -230,22 +270,31 @@ fn sync_replica_set(server: &mut ApiServer, set: &Value) {
 }
 
 fn sync_daemon_set(server: &mut ApiServer, set: &Value) {
+    let update = sync_revisions(server, set);
+    // In a real cluster, the API server counts the templates.
+    if !["", &update].contains(&set.text("status.revision")) {
+        let count = set.annotation(TEMPLATE_GENERATION).unwrap().parse::<u32>().unwrap() + 1;
+        DAEMON_SET.patch(
+            server,
+            "agent",
+            &json!({"metadata": {"annotations": {TEMPLATE_GENERATION: count.to_string()}}}),
+        );
+    }
     let pods = pods_of(server, "agent");
     adopt(server, set, POD, &pods);
-    let generation = set.annotation(TEMPLATE_GENERATION);
-    let outdated =
-        Vec::from_iter(pods.iter().filter(|pod| pod.label("pod-template-generation") != generation));
-    let status =
-        json!({"currentNumberScheduled": pods.len(), "updatedNumberScheduled": pods.len() - outdated.len()});
+    let outdated = Vec::from_iter(pods.iter().filter(|pod| pod.label(HASH) != Some(&update)));
+    let status = json!({
+        "desiredNumberScheduled": NODES, "currentNumberScheduled": pods.len(), "revision": update,
+        "updatedNumberScheduled": pods.len() - outdated.len(), "observedGeneration": set["metadata"]["generation"],
+        "numberAvailable": pods.iter().filter(|pod| is_ready(pod)).count(),
+    });
     DAEMON_SET.set_status(server, "agent", &status);
-    let may_roll =
-        set["spec"]["updateStrategy"]["type"] != "OnDelete" && pods.iter().all(|pod| is_ready(pod));
     if pods.len() < NODES {
         let mut pod = set["spec"]["template"].clone();
-        pod["metadata"]["labels"]["pod-template-generation"] = generation.into();
+        pod["metadata"]["labels"][HASH] = update.into();
         create_pod(server, set, pod);
-    } else if let Some(pod) = outdated.first().filter(|_| may_roll) {
-        POD.delete(server, pod.name());
+    } else if set["spec"]["updateStrategy"]["type"] != "OnDelete" {
+        roll(server, &pods, &outdated);
     }
 }
 

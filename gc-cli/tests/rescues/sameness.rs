@@ -1,5 +1,6 @@
 //! After the exit status 0, the objects equal those that were deleted, and the pods have the images that they had.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use gc_api::ObjectExt;
@@ -8,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::api::{CLAIM, DAEMON_SET, DATABASE, DEPLOYMENT, Kind, POD, SECRET, SET};
 use super::coverage::Situation;
-use super::rollouts::{Rollout, image, pods_of};
+use super::rollouts::{Rollout, history, image, pods_of};
 use super::user::User;
 use super::world::World;
 
@@ -21,6 +22,7 @@ pub struct Deleted {
     /// Each object as it was when its deletion began.
     objects: Vec<(Kind, Arc<Value>)>,
     images: Vec<String>,
+    history: BTreeSet<String>,
 }
 
 impl Deleted {
@@ -29,7 +31,7 @@ impl Deleted {
         for kind in KINDS {
             objects.extend(kind.list(server).into_iter().map(|object| (kind, object)));
         }
-        Deleted { objects, images: images(server) }
+        Deleted { objects, images: images(server), history: history(server) }
     }
 
     /// Follows the changes of the objects that are still intact.
@@ -121,7 +123,12 @@ impl User {
             return;
         }
         self.shell.with(|world, server| {
+            world.requests_until_ready = 0;
+            world.settle(server);
             world.judge_objects(server);
+            if history(server) != world.deleted.history {
+                world.check.violations.push(format!("HistoryLost: {:?} is left", history(server)));
+            }
             world.judge_images(server, "after the rescue");
             let Some(rollouts) = world.setup.rollouts else { return };
             pods_of(server, "web").iter().for_each(|pod| POD.remove(server, pod.name()));

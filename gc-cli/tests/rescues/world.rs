@@ -22,6 +22,9 @@ pub type Rows = BTreeSet<String>;
 /// nothing could save a disk from it.
 const READS_WHILE_WAITING: usize = 6;
 
+/// A pod is not ready at once, so a controller that may replace such pods would do so.
+const REQUESTS_UNTIL_READY: usize = 8;
+
 pub struct World {
     pub setup: Setup,
     /// By the name of their volume.
@@ -62,6 +65,8 @@ pub struct World {
     /// The UID of the application before the accident.
     first_application: String,
     settled_at: u64,
+    /// After how many more requests of the running command new pods get ready.
+    pub requests_until_ready: usize,
 }
 
 /// The rows that a disk had at some moment, such as a snapshot in the storage system.
@@ -97,6 +102,7 @@ impl World {
             first_rows: BTreeMap::new(),
             first_application: String::new(),
             settled_at: 0,
+            requests_until_ready: 0,
         };
         for kind in [DATABASE, SNAPSHOT, CONTENT, CLASS] {
             kind.define(server);
@@ -134,6 +140,11 @@ impl World {
         self.run_driver(server);
         let path = request.path();
         let mut is_due = self.settled_at != server.resource_version();
+        is_due |= self.requests_until_ready == 1;
+        self.requests_until_ready = self.requests_until_ready.saturating_sub(1);
+        if request.method != Method::Get && (path.contains("/statefulsets") || path.contains("/daemonsets")) {
+            self.requests_until_ready = REQUESTS_UNTIL_READY;
+        }
         if request.method == Method::Get {
             let reads = self.reads.entry(path.into()).or_default();
             *reads += 1;
@@ -171,6 +182,9 @@ impl World {
             self.run_sync(server);
             if self.setup.rollouts.is_some() {
                 rollouts::run_controllers(server);
+                if self.requests_until_ready == 0 {
+                    rollouts::run_kubelet(server);
+                }
                 sameness::rotate_secret(server);
             }
             self.deleted.update(server);

@@ -300,7 +300,7 @@ fn empty_namespace_with_a_gap_is_no_success() {
 }
 
 #[test]
-fn earlier_revisions_are_not_called_recreated() {
+fn earlier_revisions_come_back() {
     let lab = Lab::new("ns/shop");
     let owner =
         json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web", "uid": "1", "controller": true});
@@ -315,9 +315,8 @@ fn earlier_revisions_are_not_called_recreated() {
         "all.json",
         json!({"apiVersion": "v1", "kind": "List", "items": [deployment, set("9"), set("10")]}).to_string(),
     );
-    let output =
-        lab.says("restore -f DIR --yes", 0, "web-9: an earlier revision, which no controller makes again");
-    assert!(output.contains("web-10: a controller makes new ones"), "{output}");
+    let output = lab.says("restore -f DIR --yes", 0, "web-10: a controller makes new ones");
+    assert!(lab.has("replicasets.apps", "web-9"), "{output}");
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! A restore does not start a controller that would finish the deletion that is being taken back.
 
+use gc_tests::sim::Timestamp;
+use jiff::SignedDuration;
 use serde_json::json;
 
 use super::Lab;
@@ -7,9 +9,9 @@ use super::Lab;
 const RBAC: &str = "/apis/rbac.authorization.k8s.io/v1";
 const FINALIZER: &str = "example.com/prune";
 
-/// An operator that no table knows, a workload without a role, and an object of the operator in another namespace. All
-/// were deleted. `verb` is what the operator may do with its objects.
-fn accident(verb: &str) -> Lab {
+/// An operator that no table knows, a workload without a role, and an object of the operator in another namespace. That
+/// object was deleted at the time `deleted`. `verb` is what the operator may do with its objects.
+fn operator(verb: &str, deleted: Timestamp) -> Lab {
     let deployment = |name: &str| {
         let spec = json!({"template": {"spec": {"serviceAccountName": name}}});
         format!(
@@ -32,9 +34,14 @@ fn accident(verb: &str) -> Lab {
         deployment("operator"),
         deployment("page"),
     ));
-    lab.then(
-        "delete deployments.apps/operator @shop\ndelete deployments.apps/page @shop\ndelete widgets.example.com/app @apps",
-    );
+    lab.front.with(|server| crate::world::apply(server, deleted, "delete widgets.example.com/app @apps"));
+    lab
+}
+
+/// All were deleted together.
+fn accident(verb: &str) -> Lab {
+    let lab = operator(verb, Timestamp::now());
+    lab.then("delete deployments.apps/operator @shop\ndelete deployments.apps/page @shop");
     lab
 }
 
@@ -70,4 +77,22 @@ fn binding_of_a_running_controller_is_held() {
     let lab = accident("update");
     lab.then("delete clusterrolebindings.rbac.authorization.k8s.io/operator");
     lab.says("undo clusterrolebinding/operator --yes", 1, "Held back: clusterrolebinding");
+}
+
+#[test]
+fn object_that_was_long_stuck_holds_nothing() {
+    let long_ago = Timestamp::now() - SignedDuration::from_hours(48);
+    let lab = operator("*", long_ago);
+    // The Lease tells when the Deployment still existed.
+    lab.then("lease kube-system/kube-controller-manager 0s\ndelete deployments.apps/operator @shop");
+    lab.says("undo deploy/operator --yes", 0, "Created 1 object");
+
+    // Only the header of a file of `delete` tells when its objects still existed.
+    let deployment = lab.object("deployments.apps", "shop", "operator");
+    lab.then("delete deployments.apps/operator @shop");
+    for (occasion, status) in [("", 1), (", before the deletion", 0)] {
+        let header = gc_restore::file::header(&format!("{}, a server{occasion}", Timestamp::now()));
+        lab.write("saved.yaml", format!("{header}---\n{deployment}\n"));
+        lab.says("restore -f DIR/saved.yaml --yes", status, "");
+    }
 }

@@ -277,6 +277,19 @@ fn x10_final_phase_is_enough_without_workload() {
 }
 
 #[test]
+fn x10_finished_object_returns_if_named() {
+    let saved = [order("a", &json!({"state": "Succeeded"})), owned_by("a", "v1", "Secret", &json!({}))];
+    let lab = lab("", &saved);
+    let has_owner = || lab.object("secrets", "shop", "a")["metadata"]["ownerReferences"].is_array();
+    lab.says(RESTORE, 0, "--include-finished");
+    lab.says("restore -f DIR widget/a --yes", 0, "runs again");
+    assert!(has_owner());
+    lab.then("delete widgets.example.com/a @shop");
+    lab.says("undo widget/a --yes", 0, "Created 2 objects");
+    assert!(has_owner());
+}
+
+#[test]
 fn x10_only_unknown_finalizers_are_named() {
     for (finalizer, is_named) in
         [("example.com/drop-role", true), ("batch.kubernetes.io/job-tracking", false)]

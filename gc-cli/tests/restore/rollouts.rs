@@ -12,32 +12,55 @@ fn template(image: &str) -> Value {
     json!({"spec": {"containers": [{"name": "db", "image": image}]}})
 }
 
+/// A canary: `db-0` runs db:15, and `db-1` db:16.
 fn set() -> Value {
     let strategy = json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 1}});
     json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db", "namespace": "shop", "uid": "s"},
-        "spec": {"replicas": 1, "template": template("db:16"), "updateStrategy": strategy},
-        "status": {"currentRevision": "db-15", "updateRevision": "db-16"},
+        "spec": {"replicas": 2, "template": template("db:16"), "updateStrategy": strategy},
+        "status": {
+            "currentRevision": "db-15", "updateRevision": "db-16", "replicas": 2, "updatedReplicas": 1, "observedGeneration": 2,
+        },
     })
 }
 
-fn dependents() -> [Value; 2] {
-    let owners = json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "uid": "s", "controller": true}]);
-    let labels = json!({"controller-revision-hash": "db-15"});
-    let metadata =
-        |name| json!({"name": name, "namespace": "shop", "ownerReferences": owners, "labels": labels});
-    let data = json!({"spec": {"template": template("db:15")}});
-    [
-        json!({"apiVersion": "apps/v1", "kind": "ControllerRevision", "metadata": metadata("db-15"), "data": data}),
-        json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata("db-0"), "spec": template("db:15")["spec"]}),
-    ]
+fn with_strategy(strategy: Value) -> Value {
+    let mut set = set();
+    set["spec"]["updateStrategy"] = strategy;
+    set
 }
 
-fn lab(world: &str, dependents: &[Value]) -> Lab {
+/// Both revisions, and a pod with each of these tags.
+fn dependents(tags: &[u32]) -> Vec<Value> {
+    let owners = json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "uid": "s", "controller": true}]);
+    let metadata = |name: usize, tag: u32| {
+        let labels = json!({"controller-revision-hash": format!("db-{tag}")});
+        json!({"name": format!("db-{name}"), "namespace": "shop", "ownerReferences": owners, "labels": labels})
+    };
+    let mut objects = Vec::new();
+    for tag in [15, 16] {
+        let data = json!({"spec": {"template": template(&format!("db:{tag}"))}});
+        let metadata = metadata(tag as usize, tag);
+        objects.push(json!({"apiVersion": "apps/v1", "kind": "ControllerRevision", "metadata": metadata, "data": data, "revision": tag}));
+    }
+    for (ordinal, tag) in tags.iter().enumerate() {
+        objects.push(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata(ordinal, *tag)}));
+    }
+    objects
+}
+
+fn lab(world: &str, set: Value, dependents: Vec<Value>) -> Lab {
     let lab = Lab::new(&format!("ns/shop\n{world}"));
-    let items = [&[set()], dependents].concat();
+    let items = [vec![set], dependents].concat();
     lab.write("saved.json", json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string());
     lab
+}
+
+/// Does what the controller does to the status.
+fn observe(lab: &Lab) {
+    let generation = lab.object("statefulsets.apps", "shop", "db")["metadata"]["generation"].clone();
+    let status = json!({"observedGeneration": generation, "replicas": 1});
+    patch(lab, &format!("{SET}/status"), &json!({ "status": status }));
 }
 
 fn patch(lab: &Lab, path: &str, patch: &Value) {
@@ -50,53 +73,109 @@ fn spec(lab: &Lab) -> Value {
 }
 
 #[test]
-fn x10_saved_template_waits_for_the_controller() {
-    let lab = lab("", &dependents());
-    lab.says(RESTORE, 1, "until its controller has recorded that revision");
-    assert_eq!(spec(&lab)["template"], template("db:15"));
-    patch(&lab, &format!("{SET}/status"), &json!({"status": {"currentRevision": "db-15"}}));
+fn x10_canary_returns_in_two_steps_without_pods() {
+    let lab = lab("failing 403 */shop/pods", set(), dependents(&[15, 16]));
+    lab.says(RESTORE, 1, "waits for its controller");
+    assert_eq!([&spec(&lab)["template"], &spec(&lab)["replicas"]], [&template("db:15"), &json!(1)]);
+    observe(&lab);
     lab.says(RESTORE, 0, "updated 1");
     assert_eq!(spec(&lab), set()["spec"]);
+    assert!(lab.has("controllerrevisions.apps", "db-15") && !lab.has("pods", "db-0"));
 }
 
 #[test]
-fn x10_later_run_keeps_a_newer_template() {
-    let lab = lab("", &dependents());
+fn x10_stalled_set_is_held_until_ready() {
+    let set = with_strategy(json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 0}}));
+    let lab = lab("", set.clone(), dependents(&[15, 16]));
     lab.says(RESTORE, 1, "timed out");
-    patch(&lab, &format!("{SET}/status"), &json!({"status": {"currentRevision": "db-15"}}));
-    patch(&lab, SET, &json!({"spec": {"template": template("db:17")}}));
-    lab.says(RESTORE, 2, "differs from the saved object in spec.template");
-    assert_eq!(spec(&lab)["template"], template("db:17"));
-    assert_eq!(spec(&lab)["updateStrategy"], set()["spec"]["updateStrategy"]);
+    observe(&lab);
+    lab.says(RESTORE, 1, "timed out");
+    observe(&lab);
+    lab.says(RESTORE, 1, r#""spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}"#);
+    assert_eq!(spec(&lab)["updateStrategy"]["rollingUpdate"]["partition"], 1);
+    lab.then("pod/db-0 @shop");
+    let ready = json!({"status": {"conditions": [{"type": "Ready", "status": "True"}]}});
+    patch(&lab, "/api/v1/namespaces/shop/pods/db-0/status", &ready);
+    lab.says(RESTORE, 0, "updated 1");
+    assert_eq!(spec(&lab), set["spec"]);
 }
 
+/// The release 37c2e349 has created the pods first, and then the StatefulSet with all its replicas.
 #[test]
-fn x10_workload_and_its_pods_fail_together() {
-    for fault in ["failing 403 */statefulsets/db", "failing 403 */shop/pods*"] {
-        let lab = lab(fault, &dependents());
-        lab.says(RESTORE, 1, "cannot restore 2 objects");
-        assert!(!lab.has("pods", "db-0") && !lab.has("statefulsets.apps", "db"), "{fault}");
+fn x10_rescue_with_created_pods_still_finishes() {
+    let pods = "pod/db-0 @shop\npod/db-1 @shop";
+    let postponed = json!({"template": template("db:16"), "updateStrategy": set()["spec"]["updateStrategy"]});
+    let metadata =
+        json!({"name": "db", "annotations": {"kubectl-gc/restore-rollout": postponed.to_string()}});
+    let first = json!({"replicas": 2, "template": template("db:15"), "updateStrategy": {"type": "OnDelete"}});
+    let created = format!(
+        "post /apis/apps/v1/namespaces/shop/statefulsets {}",
+        json!({"metadata": metadata, "spec": first})
+    );
+    for world in [pods.to_owned(), format!("{pods}\n{created}")] {
+        let lab = lab(&world, set(), dependents(&[15, 16]));
+        lab.says(RESTORE, 1, "waits for its controller");
+        assert_eq!(spec(&lab), first, "fewer replicas would delete db-1");
+        observe(&lab);
+        lab.says(RESTORE, 0, "updated 1");
+        assert_eq!(spec(&lab), set()["spec"]);
     }
 }
 
 #[test]
-fn x10_missing_revision_is_named() {
-    lab("", &[]).says(RESTORE, 2, "new pods start on the latest revision");
+fn x10_scaled_set_still_gets_its_template() {
+    let lab = lab("", set(), dependents(&[15, 16]));
+    lab.says(RESTORE, 1, "timed out");
+    patch(&lab, SET, &json!({"spec": {"replicas": 3}}));
+    observe(&lab);
+    lab.says(RESTORE, 2, "differs from the saved object in spec.replicas");
+    assert_eq!(spec(&lab)["template"], template("db:16"));
 }
 
 #[test]
-fn x10_pod_that_never_started_shows_no_revision() {
-    let [revision, mut pod] = dependents();
-    pod["metadata"]["labels"]["controller-revision-hash"] = json!("db-16");
+fn x10_later_run_keeps_a_newer_template() {
+    let lab = lab("", set(), dependents(&[15, 16]));
+    lab.says(RESTORE, 1, "timed out");
+    patch(&lab, SET, &json!({"spec": {"template": template("db:17")}}));
+    observe(&lab);
+    let before = spec(&lab);
+    lab.says(RESTORE, 1, "has got another template");
+    assert_eq!(spec(&lab), before);
+}
+
+#[test]
+fn x10_other_mix_with_claims_is_held_back() {
+    let mut never_started = dependents(&[16, 16]);
+    never_started[2..].iter_mut().for_each(|pod| pod["status"] = json!({"phase": "Pending"}));
+    for dependents in [dependents(&[16, 15]), dependents(&[15]), Vec::new(), never_started] {
+        let mut set = with_strategy(json!({"type": "OnDelete"}));
+        lab("", set.clone(), dependents.clone()).says(RESTORE, 2, "new pods start on the latest revision");
+        set["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}}]);
+        let lab = lab("", set, dependents);
+        let command = "restore -f DIR statefulset.apps/db -n shop";
+        lab.says(RESTORE, 1, command);
+        assert!(!lab.has("statefulsets.apps", "db"));
+        lab.says(&format!("{command} --yes"), 2, "new pods start on the latest revision");
+        assert!(lab.has("statefulsets.apps", "db"));
+    }
+}
+
+#[test]
+fn x10_upgrade_by_a_sync_is_named() {
+    let applied = json!({"metadata": {"name": "db"}, "spec": set()["spec"]});
+    let world = format!("post /apis/apps/v1/namespaces/shop/statefulsets {applied}");
+    lab(&world, set(), dependents(&[15, 16])).says(RESTORE, 2, "with all pods on the latest revision");
+}
+
+#[test]
+fn x10_history_returns_if_the_user_may() {
     let mut set = set();
-    set["spec"]["updateStrategy"] = json!({"type": "OnDelete"});
-    for (phase, status, words) in [("Pending", 2, "start on the latest revision"), ("Running", 0, "Created")]
-    {
-        pod["status"] = json!({"phase": phase});
-        let lab = Lab::new("ns/shop");
-        let list = json!({"apiVersion": "v1", "kind": "List", "items": [set, revision, pod]});
-        lab.write("saved.json", list.to_string());
-        lab.says(RESTORE, status, words);
+    set["status"] = json!({"currentRevision": "db-16", "updateRevision": "db-16"});
+    for (fault, has_history) in [("", true), ("failing 403 */controllerrevisions", false)] {
+        let lab = lab(fault, set.clone(), dependents(&[16, 16]));
+        lab.says(RESTORE, 0, if has_history { "Created 2 objects" } else { "if you may create it" });
+        assert!(lab.has("statefulsets.apps", "db"));
+        assert_eq!(lab.has("controllerrevisions.apps", "db-15"), has_history);
     }
 }
 

@@ -1,6 +1,6 @@
 //! `kubectl gc undo` and `--replace`. The end-to-end scenario `undo` has the usual cases, on a real server.
 
-use gc_tests::sim::{Method, Request, Timestamp};
+use gc_tests::sim::{Effect, FaultRule, Method, Request, Timestamp};
 use serde_json::json;
 
 use super::{Lab, collect};
@@ -210,4 +210,19 @@ fn restore_of_the_file_also_rescues() {
     lab.says("undo pvc/data --dry-run", 2, "will be destroyed");
     assert_eq!(lab.policy("disk"), "Delete");
     lab.says("restore -f DIR --yes --timeout 0", 1, "Retained persistentvolume/disk");
+}
+
+#[test]
+fn x10_workload_waits_for_a_retried_policy() {
+    let lab = Lab::new("ns/shop\ncm/policy @shop\ndeploy/web @shop");
+    lab.then("delete cm/policy @shop\ndelete deployments.apps/web @shop");
+    let effect =
+        Effect::Status { code: 500, reason: "Failure".into(), message: "no".into(), retry_after_s: None };
+    // The first request is the dry run.
+    let fault = FaultRule::new("*/configmaps", effect).for_method(Method::Post).times(3);
+    lab.front.with(|server| server.faults.push(fault));
+    lab.says("undo cm/policy deploy/web --yes", 0, "Created 2 objects");
+    let writes = lab.writes();
+    let last = |resource| writes.iter().rposition(|it| it.starts_with("Post") && it.ends_with(resource));
+    assert!(last("configmaps") < last("deployments"), "{writes:?}");
 }

@@ -127,6 +127,12 @@ impl Selection {
             && self.labels.as_ref().is_none_or(|labels| labels.matches(&object))
     }
 
+    /// Whether the arguments have the UID or the name of this object.
+    pub fn names(&self, record: &Record) -> bool {
+        self.uids.contains(&record.uid)
+            || self.types.iter().any(|it| !it.name.is_empty() && it.matches(record))
+    }
+
     /// The named objects that are not among `records`.
     pub fn missing(&self, records: &[&Record]) -> Vec<String> {
         let mut missing = Vec::new();

@@ -17,7 +17,8 @@ pub(super) fn without_objects(cluster: &Cluster, saved: &[Manifest]) -> Vec<Stri
         kinds.insert([object["apiVersion"].as_str().map(group_of), object["kind"].as_str()]);
     }
     let mut names = Vec::new();
-    let unsure = saved.iter().filter(|manifest| !manifest.has_contents).map(|manifest| &manifest.object);
+    let unsure =
+        saved.iter().filter(|manifest| manifest.intact_at_s.is_none()).map(|manifest| &manifest.object);
     for definition in unsure.filter(|object| object["kind"] == "CustomResourceDefinition") {
         let spec = &definition["spec"];
         let has_objects = kinds.contains(&[spec["group"].as_str(), spec["names"]["kind"].as_str()]);

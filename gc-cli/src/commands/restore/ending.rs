@@ -1,6 +1,6 @@
 //! The last phase of a restore: says what the last read has shown, and what is left to do.
 
-use gc_restore::{Account, Action, ClaimAccount, Entry, Outcome};
+use gc_restore::{Account, Action, ClaimAccount, Entry, Outcome, Reason};
 use serde_json::{Value, json};
 
 use super::execute::Run;
@@ -163,6 +163,8 @@ fn advise(
     if 0 < failed {
         // `advise_restart` has given the command, in its place among the steps.
         has_step |= entries.iter().any(applications::is_missing_storage) && !plan.unmounting.is_empty();
+        let mut remarks = entries.iter().filter(|it| it.action == Action::Fail).flat_map(|it| &it.remarks);
+        has_step |= remarks.any(|it| matches!(it.kind, Reason::RevisionsMissing | Reason::PodNotReady));
         let failure = Failure::new(format!("cannot restore {}", print::count(failed)));
         out.fail(match plan.source {
             _ if mixed::awaits_only_snapshots(&plan.restore, entries) => failure.awaiting_choice(),

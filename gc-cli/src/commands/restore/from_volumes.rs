@@ -37,7 +37,7 @@ fn manifest(volume: &Value) -> Option<Manifest> {
         source: format!("pv/{}", volume.name()),
         object: claim_for(volume)?,
         is_saved: false,
-        has_contents: false,
+        intact_at_s: None,
     })
 }
 

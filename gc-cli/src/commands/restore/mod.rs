@@ -92,8 +92,7 @@ pub(crate) struct Settings {
     /// Save objects in this file or directory. The default is ~/.kube/gc. No file is overwritten.
     #[arg(long, value_name = "FILE")]
     pub(crate) save: Option<PathBuf>,
-    /// Also create the ReplicaSets, ControllerRevisions, Pods and Jobs that a built-in controller would replace. This
-    /// keeps the history for kubectl rollout undo.
+    /// Also create the ReplicaSets, ControllerRevisions, Pods and Jobs that their controller would replace.
     #[arg(long)]
     include_controlled: bool,
     /// Take no snapshot of a rescued disk before an operator or StatefulSets with several replicas get it, even if
@@ -155,6 +154,7 @@ pub(crate) fn run(
     }
     let mut options = flags.settings.options(cluster, out.style);
     options.exported = exported(&manifests);
+    options.intact_at_s = manifests.iter().map(|it| it.intact_at_s.unwrap_or(0)).min().unwrap_or(0);
     options.selected = choose(cluster, &manifests, &words, &flags.selector)?;
     if !words.is_empty() && pairs(&words)?.iter().all(|(_, name)| name.is_some()) {
         options.named = options.selected.clone().unwrap_or_default();
@@ -192,19 +192,25 @@ pub(crate) struct Found<'a> {
     /// The paths of the custom resources that were empty. A restore does not list them a third time.
     pub(crate) unused: BTreeSet<String>,
     pub(crate) unmounting: &'a Unmounting,
+    /// See [`Options::asked_for`].
+    pub(crate) asked_for: BTreeSet<String>,
+    /// See [`Options::intact_at_s`].
+    pub(crate) intact_at_s: i64,
 }
 
 /// Like [`run`], for the objects that `undo` has just saved.
 pub(crate) fn run_saved(
     cluster: &mut ClusterView,
-    Found { mut objects, saved, unused, unmounting }: Found<'_>,
+    Found { mut objects, saved, unused, unmounting, asked_for, intact_at_s }: Found<'_>,
     settings: &Settings,
     offers: &mut RetainOffers<'_>,
     driver: Driver<'_>,
     out: &mut Report<'_>,
 ) -> Result<Ending, Failure> {
     objects.iter_mut().for_each(gc_restore::file::fill_in_managed_fields);
-    let options = settings.options(cluster, out.style);
+    let mut options = settings.options(cluster, out.style);
+    options.asked_for = asked_for;
+    options.intact_at_s = intact_at_s;
     let arguments = Arguments::of_undo(saved, settings);
     let plan = |cluster: &ClusterView| {
         Plan::new(cluster, objects.clone(), options.clone(), settings, &arguments, &unused)

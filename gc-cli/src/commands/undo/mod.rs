@@ -301,7 +301,17 @@ impl Session<'_, '_> {
         let objects = self.undo.contents().objects();
         let sources = self.sources.as_ref().filter(|_| self.undo.roots().count() == 1);
         let unused = sources.map(|sources| sources.server.unused()).unwrap_or_default();
-        let found = restore::Found { objects, saved, unused, unmounting: &self.unmounting };
+        let history = self.undo.history();
+        let members = self.undo.contents().members();
+        let named = members.iter().filter(|it| !self.flags.has_manifests() && history.selection.names(it));
+        let found = restore::Found {
+            objects,
+            saved,
+            unused,
+            unmounting: &self.unmounting,
+            asked_for: named.map(|member| member.uid.clone()).collect(),
+            intact_at_s: self.undo.roots().map(|root| history.period(root).earliest_s).min().unwrap_or(0),
+        };
         let driver = self.driver.reborrow();
         let restored =
             restore::run_saved(cluster, found, &self.flags.settings, &mut self.offers, driver, out);

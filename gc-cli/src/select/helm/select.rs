@@ -58,7 +58,7 @@ pub(crate) fn select(
         source: format!("release {name}"),
         object: object.clone(),
         is_saved: false,
-        has_contents: false,
+        intact_at_s: None,
     };
     let records: Vec<Manifest> = release.records.iter().map(record).collect();
     let (with_policy, others): (Vec<_>, Vec<_>) =

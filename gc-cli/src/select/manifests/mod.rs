@@ -34,8 +34,8 @@ pub(crate) struct Manifest {
     pub(crate) object: Value,
     /// Whether the plugin has written the file.
     pub(crate) is_saved: bool,
-    /// Whether `delete` has saved it, together with its contents.
-    pub(crate) has_contents: bool,
+    /// When `delete` has saved it, together with its contents. `None` if the file is from another command.
+    pub(crate) intact_at_s: Option<i64>,
 }
 
 impl Manifest {
@@ -126,7 +126,7 @@ pub(crate) fn read_text(source: &str, text: &str, prepare: fn(&mut Value)) -> Re
         .map_err(|cause| error(source, &cause.to_string()))?;
     Ok(objects
         .into_iter()
-        .map(|object| Manifest { source: source.to_owned(), object, is_saved: false, has_contents: false })
+        .map(|object| Manifest { source: source.to_owned(), object, is_saved: false, intact_at_s: None })
         .collect())
 }
 
@@ -197,7 +197,7 @@ fn manifests_in(
     let bytes = bytes.map_err(|cause| error(source, &cause.to_string()))?;
     let text = decode(&bytes);
     let version = file::version(&text);
-    let has_contents = file::is_from_before_deletion(&text);
+    let intact_at_s = file::time_before_deletion(&text);
     if let Some(version) = version.filter(|it| file::VERSION < *it) {
         return Err(error(source, &format!("it has the format {version}, which needs a newer kubectl gc")));
     }
@@ -217,7 +217,7 @@ fn manifests_in(
             source: source.to_owned(),
             object,
             is_saved: version.is_some(),
-            has_contents,
+            intact_at_s,
         })
         .collect())
 }

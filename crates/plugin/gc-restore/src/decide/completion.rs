@@ -40,14 +40,12 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
         decision.findings.push(DiskFinding::Imported);
         return Decision { next: Some(next), ..decision };
     }
-    if let Some(decision) = rollout::resume(view, &item.key, live) {
+    if let Some(decision) = rollout::resume(view, item, live) {
         return decision;
     }
     let mut patch = patch_for(live);
     let mut wanted = repaired_references(view, item, live, &mut decision);
-    if is_same(&item.object, live) {
-        add_lost_references(view, item, live, &mut wanted, &mut decision);
-    }
+    add_lost_references(view, item, live, &mut wanted, &mut decision);
     let is_unfinished = progress_mark::is_unfinished(live);
     let is_bare = !is_same(&item.object, live) && is_plain_default_account(&item.key, live);
     if is_unfinished {
@@ -176,7 +174,8 @@ fn repaired_references(
     repaired
 }
 
-/// Adds the references that the garbage collector has removed from an object that outlived these owners.
+/// Adds the references that the garbage collector has removed from an object that outlived these owners, and those to
+/// finished owners, which an earlier run has left out.
 fn add_lost_references(
     view: &View<'_>,
     item: &Item,
@@ -187,7 +186,9 @@ fn add_lost_references(
     let present: Vec<Key> =
         live.owners().iter().filter_map(|it| view.archive.owner_key(&item.key, it)).collect();
     for (reference, key) in item.references().filter_map(|(reference, key)| Some((reference, key?))) {
-        let is_lost = !present.contains(key) && is_stale(view.archive, view.live, key, reference);
+        let has_had_it = is_same(&item.object, live) || view.archive.finished.contains(key);
+        let is_lost =
+            has_had_it && !present.contains(key) && is_stale(view.archive, view.live, key, reference);
         if !is_lost || view.restored(key).is_none() || wanted.iter().any(|it| conflict(it, reference)) {
             continue;
         }

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use crate::decide::field_managers::unowned_fields;
 use crate::decide::findings::{Failure, Finding, ObjectFinding, Wait};
+use crate::decide::rollout::Start;
 use crate::decide::status::{self, Status};
 use crate::decide::write::Method;
 use crate::decide::{
@@ -32,9 +33,6 @@ use crate::saved::order::webhook_services;
 /// Decides for an object that does not exist, is about to be deleted, or cannot be read at the moment.
 pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history: &History) -> Decision<'a> {
     let item = &view.archive.items[index];
-    if let Some(skip) = handover::pod_skip(view, item) {
-        return Decision::because(Action::Skip, skip);
-    }
     let successor = deployers::successor(view.live, item);
     if let Some(objection) = objection_to_creating(view, item, successor.as_ref()) {
         return Decision::failed(objection);
@@ -44,7 +42,10 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
     }
     let mut decision = Decision::new(Action::Create);
     decision.findings.extend(effects_of_creation(view.archive, item));
-    if view.order.rollouts.is_incomplete(view.archive, index) {
+    if matches!(rollout::start(view, index), Start::Upgraded) {
+        if !rollout::may_be_upgraded(view, item) {
+            return Decision::failed(Failure::WouldUpgrade(item.key.clone()));
+        }
         decision.findings.push(ObjectFinding::RevisionsMissing);
     }
     decision.findings.extend(successor);
@@ -102,8 +103,7 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
     decision.findings.extend(prerequisites::missing_claims(view, item));
     decision.findings.extend(unowned_fields(item));
     decision.findings.extend(history.refused.iter().copied().map(ObjectFinding::Reallocated));
-    decision.delay =
-        unready_service(view, item).or_else(|| rollout::starting_daemon(view, index)).map(Finding::from);
+    decision.delay = unready_service(view, item).map(Finding::from);
     let first =
         bind_volume(view, item, &mut decision, &mut creation).or_else(|| import(view, item, &mut decision));
     // A sync is quicker than the restore once the old namespace is gone, and its claims would get empty disks.

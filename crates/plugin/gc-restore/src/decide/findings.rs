@@ -191,8 +191,10 @@ pub(crate) enum ObjectFinding {
     BareNamespace,
     NewToken,
     RunsAgain,
-    /// It was in a rollout, and the files lack its earlier revision or what ran that.
+    /// It was in a rollout, and cannot start on the revisions that it ran.
     RevisionsMissing,
+    /// It was in a rollout, and somebody else has started it on the latest revision.
+    Upgraded,
     /// `note` is the one that `--from-snapshots` has put on the claim.
     FromSnapshot {
         note: String,
@@ -284,12 +286,13 @@ pub(crate) enum Wait {
         service: Key,
     },
     StatusSettling,
-    /// The controller of a StatefulSet has yet to record its first template.
+    /// The controller of a workload has yet to act on the last step of its rollout.
     FirstRevision,
-    /// This pod of a DaemonSet has an earlier revision, and is not available yet.
-    OldPod(Key),
-    /// The same for a StatefulSet, which keeps its first template meanwhile.
-    OldReplica(Key),
+    /// `patch` gives the workload its saved strategy.
+    OldPods {
+        workload: Key,
+        patch: String,
+    },
     Refused(RequestError),
     Conflict(RequestError),
     /// Patches succeed, and are needed again.
@@ -302,6 +305,10 @@ pub(crate) enum Failure {
     Unreadable(RequestError),
     Refused(RequestError),
     DeletedAgain,
+    /// This workload has claims, and cannot start on the revisions that it ran.
+    WouldUpgrade(Key),
+    /// Somebody has changed the earlier template with which this workload has begun.
+    TemplateChanged(Key),
     /// The plan has not created this application, and so has no safe point for it.
     Unplanned,
     UnknownKind {

@@ -5,9 +5,9 @@ use serde_json::Value;
 
 use crate::decide::findings::Objection;
 use crate::decide::status::{self, Status};
-use crate::key::{CLAIM, Key, POD, SERVICE};
+use crate::key::{CLAIM, Key, SERVICE};
 use crate::live::cluster::StatusWrite;
-use crate::live::findings::{OwnerFinding, Skip};
+use crate::live::findings::OwnerFinding;
 use crate::live::view::{Owner, View};
 use crate::saved::archive::Item;
 use crate::saved::claims::own_claims;
@@ -60,14 +60,4 @@ pub(crate) fn has_new_owner(view: &View<'_>, item: &Item) -> Option<Objection> {
     let owners = item.owners.iter().flatten().filter_map(|owner| view.archive.item(owner));
     let holder = view.holders_of(&item.key).chain(owners).find(|holder| is_recreated(view, holder))?;
     Some(Objection::OwnerLacksStatus(holder.key.clone()))
-}
-
-/// Why a pod is not created: it would start on a disk before its operator has decided what that disk is.
-pub(crate) fn pod_skip(view: &View<'_>, item: &Item) -> Option<Skip> {
-    let controller = view.archive.item(item.controller().filter(|_| item.key.kind() == POD)?)?;
-    let claims = own_claims(view.archive, item);
-    let lacks_status =
-        !matches!(status::of(view, controller), Status::Intact | Status::Due | Status::Settling);
-    let lacks_disk = status::has_status(controller) && claims.iter().any(|claim| view.is_lost(claim));
-    (lacks_disk || lacks_status && !claims.is_empty()).then_some(Skip::PodLeftToOperator)
 }

@@ -33,6 +33,9 @@ const BUILT_IN: [&str; 6] = [
     "batch.kubernetes.io/job-tracking",
 ];
 
+/// A more recent deletion can be part of the accident: somebody may have deleted its controller to stop it.
+const STUCK_AFTER_S: i64 = 3_600;
+
 /// A terminating object whose deletion the restore could finish, or would wait for in vain.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -64,6 +67,7 @@ pub(crate) fn holds(
     created: &BTreeSet<usize>,
     grants: &[Grant],
     terminating: &[(String, Value)],
+    intact_at_s: i64,
 ) -> Vec<Hold> {
     let mut holds = Vec::new();
     for (resource, json) in terminating {
@@ -83,7 +87,11 @@ pub(crate) fn holds(
             created.iter().map(|index| &archive.items[*index]).filter(|it| live.object(&it.key).is_none());
         let needed = absent.filter(|item| is_needed(item, &key, json)).map(|item| &item.key);
         let enablers = able.iter().map(|grant| &grant.controller).chain(needed);
-        let enablers: BTreeSet<Key> = enablers.filter(|it| !is_shut_out(it)).cloned().collect();
+        let mut enablers: BTreeSet<Key> = enablers.filter(|it| !is_shut_out(it)).cloned().collect();
+        // An object that was stuck while all of these still existed is not waiting for them.
+        if json.deleted_s().is_some_and(|deleted_s| deleted_s.saturating_add(STUCK_AFTER_S) < intact_at_s) {
+            enablers.clear();
+        }
 
         let has_lost_controller = is_custom(&key)
             && able.iter().any(|it| is_shut_out(&it.controller) && it.is_only_one_for(&key.group, resource));

@@ -64,6 +64,8 @@ pub(crate) struct History {
     pub(crate) skip: Option<Skip>,
     /// An error after which the next write waits for a pause.
     pub(crate) setback: Option<Finding>,
+    /// How often the server has refused a write for a reason that can pass.
+    pub(crate) setbacks: u32,
     /// The saved values that the server has refused.
     pub(crate) refused: Vec<Allocation>,
     /// What has become of the references in its templates.
@@ -168,7 +170,10 @@ impl<'a> Decision<'a> {
 
 pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> Decision<'a> {
     let item = &view.archive.items[index];
-    if let Some(failure) = &history.failure {
+    // A workload does without an earlier revision that the server has refused.
+    if let Some(failure) = &history.failure
+        && view.skips[index] != Some(Skip::EarlierRevision)
+    {
         return Decision::failed(failure.clone());
     }
     if let Some(step) = policy::of_lone_volume(view, item) {

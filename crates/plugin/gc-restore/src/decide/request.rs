@@ -5,6 +5,7 @@ use gc_fence::rescue;
 use gc_loss::volume::Volume;
 use serde_json::Value;
 
+use crate::decide::rollout::{self, Start};
 use crate::decide::status::{self, Status};
 use crate::decide::write::{Method, Write};
 use crate::decide::{Creation, Decision, History, Next};
@@ -14,7 +15,7 @@ use crate::live::kept_volumes::bound_claim;
 use crate::live::view::View;
 use crate::object::{remove, set};
 use crate::saved::archive::Item;
-use crate::saved::{body, bookkeeping, embedded, progress_mark, rollouts};
+use crate::saved::{body, bookkeeping, embedded, postponed, progress_mark};
 
 /// The request that creates an item.
 pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history: &History) -> Option<Write> {
@@ -22,8 +23,8 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
     view.live.resource(item.key.kind(), item.api_version())?;
     let mut body = body::fresh(&item.key, &item.object);
     embedded::replace(&mut body, &creation.replacements);
-    if let Some(template) = view.order.rollouts.first_template(view.archive, index) {
-        rollouts::postpone(&mut body, template);
+    if let Start::Earlier { template, replicas } = rollout::start(view, index) {
+        body = postponed::first_body(&body, template, replicas);
     }
     if endpoints::are_filled(view.archive, view.live, item) {
         endpoints::remove_filled(&mut body);

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::decide::compare::{Differences, absent_fields, changed_ids, compare};
 use crate::decide::findings::{Finding, Findings, ObjectFinding, StatusFinding};
 use crate::decide::status::{self, Status};
-use crate::decide::{Action, Decision, History, handover, moved_on, old_uids, prerequisites};
+use crate::decide::{Action, Decision, History, handover, moved_on, old_uids, prerequisites, rollout};
 use crate::disks::findings::{DiskFinding, Loss};
 use crate::key::{CLAIM, Key, POD, SECRET, SERVICE, is_custom};
 use crate::live::cluster::Seen;
@@ -19,7 +19,7 @@ use crate::live::{endpoints, kept_volumes, threat};
 use crate::object::{contains, is_same, remove};
 use crate::saved::archive::Item;
 use crate::saved::claims::volume_of;
-use crate::saved::{body, bookkeeping, embedded, rollouts};
+use crate::saved::{body, bookkeeping, embedded, postponed};
 
 /// Names the differences, old UIDs and missing configuration of one object, or of the one that is about to be created.
 pub(crate) fn review(view: &View<'_>, item: &Item, decision: &Decision<'_>, history: &History) -> Findings {
@@ -48,6 +48,9 @@ pub(crate) fn review(view: &View<'_>, item: &Item, decision: &Decision<'_>, hist
             let is_complete = decision.action == Action::Keep || decision.waits_for_binding();
             if is_complete && !is_operators_pod {
                 findings.extend(differences(view, item, live, decision, history));
+            }
+            if is_complete && history.done.is_none() && rollout::was_upgraded(view, item, live) {
+                findings.push(ObjectFinding::Upgraded);
             }
             findings.extend(old_uids::find(view, item, live));
             findings.extend(status::overwritten(view, item, live));
@@ -90,7 +93,7 @@ fn differences(
     let known = Vec::from_iter(history.findings.iter().chain(decision.findings.iter()));
     let is_loss_known = known.iter().any(|finding| finding.is_lost_volume());
     let has_other_volume = is_loss_known || known.iter().any(|finding| finding.is_detached_volume());
-    let mut saved = rollouts::resumed(&item.object).unwrap_or_else(|| item.object.clone());
+    let mut saved = postponed::resumed(&item.object);
     embedded::replace(&mut saved, &history.replacements);
     let mut live_body = live.clone();
     for object in [&mut saved, &mut live_body] {

@@ -95,6 +95,8 @@ pub(crate) struct Live {
     pub(crate) lost_disks: BTreeMap<Key, DiskLoss>,
     /// What the driver reports for each snapshot that was not ready at the last read of the storage.
     pub(crate) snapshot_errors: BTreeMap<Key, String>,
+    /// The objects whose write the server has refused for good.
+    pub(crate) refused: BTreeSet<Key>,
     pub(crate) status_writes: BTreeMap<Key, StatusWrite>,
     /// The resources of each kind, the preferred version first.
     resources: ByKind<Vec<Arc<ApiResource>>>,
@@ -116,6 +118,7 @@ impl Live {
             late_retains: BTreeMap::new(),
             lost_disks: BTreeMap::new(),
             snapshot_errors: BTreeMap::new(),
+            refused: BTreeSet::new(),
             status_writes: BTreeMap::new(),
             resources: ByKind::new(),
             unavailable: BTreeMap::new(),

@@ -19,7 +19,6 @@ pub(crate) enum Skip {
         is_chosen: bool,
     },
     PodOfJob,
-    PodLeftToOperator,
     /// The claim has lost `volume`. With `is_waiting`, a live claim still waits for that volume.
     ClaimLeftToOperator {
         volume: Key,

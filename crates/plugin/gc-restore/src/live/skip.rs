@@ -23,7 +23,6 @@ use crate::saved::body::{GUARDED_VOLUME, is_plain_default_account, token_account
 use crate::saved::claims::{content_of, wanted_snapshot};
 use crate::saved::completed_runs::final_phase;
 use crate::saved::order::is_made_by;
-use crate::saved::rollouts::is_between_revisions;
 
 /// The API group of VolumeGroupSnapshots.
 const GROUP_SNAPSHOTS: &str = "groupsnapshot.storage.k8s.io";
@@ -46,9 +45,7 @@ pub(crate) fn skips(
             && !is_of_paused_deployment(live, item, &latest_revisions);
         let is_chosen = archive.chosen.contains(&item.key) && item.controller().is_some();
         let recreated = || match is_recreated {
-            true if is_earlier_revision(item, &latest_revisions) && !is_current_revision(archive, item) => {
-                Some(Skip::EarlierRevision)
-            }
+            true if is_earlier_revision(item, &latest_revisions) => Some(Skip::EarlierRevision),
             true => Some(Skip::MadeByController { is_chosen }),
             false => None,
         };
@@ -126,14 +123,6 @@ fn is_earlier_revision(item: &Item, latest: &BTreeMap<&Key, u64>) -> bool {
     revision(item).zip(highest).is_some_and(|(revision, highest)| revision < *highest)
 }
 
-/// A StatefulSet that is restored in its rollout makes this revision again.
-fn is_current_revision(archive: &Archive, item: &Item) -> bool {
-    let set = item.controller().and_then(|key| archive.item(key));
-    set.is_some_and(|set| {
-        is_between_revisions(set) && set.object["status"]["currentRevision"] == *item.key.name
-    })
-}
-
 /// A paused Deployment makes no ReplicaSet. If it has a later revision than the files, it needs none of theirs.
 fn is_of_paused_deployment(live: &Live, item: &Item, latest: &BTreeMap<&Key, u64>) -> bool {
     let Some(key) = item.controller().filter(|it| it.kind() == DEPLOYMENT) else { return false };
@@ -162,7 +151,7 @@ fn is_recreated(archive: &Archive, live: &Live, item: &Item, options: &Options) 
     let is_manual = item.object.annotation("cronjob.kubernetes.io/instantiate") == Some("manual");
     !options.include_controlled
         && !is_manual
-        && is_made_by(item.key.kind(), controller.kind())
+        && (item.key.kind() == POD || is_made_by(item.key.kind(), controller.kind()))
         && (is_there(controller) || deployment.is_some_and(|it| archive.find(&it).is_some()))
 }
 
@@ -170,13 +159,14 @@ fn is_recreated(archive: &Archive, live: &Live, item: &Item, options: &Options) 
 fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) -> Option<Skip> {
     let Item { key, object, .. } = item;
     let account = token_account(item).filter(|it| archive.find(it).is_none());
+    let is_asked_for = archive.named.contains(key) || options.asked_for.contains(object.uid());
     if is_record(live, key) {
         Some(Skip::Record)
     } else if key.kind() == VOLUME && item.is_from_snapshot() {
         Some(Skip::VolumeNotNeeded)
     } else if is_automatic(archive, live, item) {
         Some(Skip::MadeByController { is_chosen: false })
-    } else if archive.finished.contains(key) && !options.include_finished {
+    } else if archive.finished.contains(key) && !options.include_finished && !is_asked_for {
         Some(match final_phase(item) {
             Some(phase) => Skip::FinalPhase { order: key.clone(), phase: phase.into() },
             None => Skip::Finished { kind: key.kind.clone() },

@@ -21,6 +21,7 @@ use crate::options::Options;
 use crate::saved::archive::{Archive, Item};
 use crate::saved::claims::volume_of;
 use crate::saved::order::Order;
+use crate::saved::rollouts::Rollout;
 
 pub(crate) struct View<'a> {
     pub(crate) archive: &'a Archive,
@@ -30,8 +31,8 @@ pub(crate) struct View<'a> {
     pub(crate) skips: Vec<Option<Skip>>,
     /// A saved object that is still being deleted. Its controller may yet delete any claim.
     pub(crate) still_deleting: Option<&'a Key>,
-    /// The members of rollouts that are restored only because their workload is yet to be created. They get no owner
-    /// from the restore, because its controller adopts them.
+    /// The revisions that are restored only because their workload is yet to be created. They get no owner from the
+    /// restore, because its controller adopts them.
     pub(crate) adoptees: BTreeSet<usize>,
     pub(crate) searches: Searches,
     /// The live objects that will be deleted whatever the restore does.
@@ -121,17 +122,27 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Whether no live object is about to be deleted, and no rollout is being restored.
+    /// Whether no live object is about to be deleted.
     pub(crate) fn is_calm(&self) -> bool {
-        self.going.is_empty() && self.at_risk.is_empty() && self.adoptees.is_empty()
+        self.going.is_empty() && self.at_risk.is_empty()
     }
 
-    /// A controller does not make the members of a rollout again. What they own stays left out.
+    /// A controller makes neither the ReplicaSets of a rollout again, nor the history for `kubectl rollout undo`. What they
+    /// own stays left out.
     fn include_members(&mut self) {
         for (member, workload) in self.order.rollouts.members() {
-            let is_left_to_controller =
-                matches!(self.skips[member], Some(Skip::MadeByController { .. } | Skip::EarlierRevision));
-            if is_left_to_controller && !self.is_settled(workload) {
+            let Item { key, object, .. } = &self.archive.items[member];
+            let is_in_rollout = matches!(self.order.rollouts.of(workload), Some(Rollout::ByReplicaSets));
+            let is_refused = self.live.refused.contains(key)
+                || matches!(self.live.get(key), Seen::Unknown(error) if !error.is_temporary());
+            let is_wanted = match self.skips[member] {
+                Some(Skip::MadeByController { .. }) => is_in_rollout,
+                Some(Skip::EarlierRevision) => {
+                    !is_refused || is_in_rollout && object["spec"]["replicas"] != 0
+                }
+                _ => false,
+            };
+            if is_wanted && !self.is_settled(workload) {
                 self.skips[member] = None;
                 self.adoptees.insert(member);
             }

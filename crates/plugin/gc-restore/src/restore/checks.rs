@@ -285,7 +285,8 @@ impl Restore {
     /// whole, and comes with the plural name of its resource.
     pub(crate) fn hold_back(&mut self, grants: &[Grant], terminating: &[(String, Value)]) -> Vec<Hold> {
         let created = self.created();
-        let holds = hold::holds(&self.archive, &self.live, &created, grants, terminating);
+        let holds =
+            hold::holds(&self.archive, &self.live, &created, grants, terminating, self.options.intact_at_s);
         for (index, finding) in hold::failures(&self.archive, &self.live, &holds) {
             if created.contains(&index) {
                 self.histories[index].failure = Some(finding.into());

@@ -50,7 +50,6 @@ use crate::saved::completed_runs;
 use crate::saved::embedded::Replacements;
 use crate::saved::order::{Order, Stage, stage};
 use crate::saved::progress_mark::receiver_of;
-use crate::saved::rollouts::is_postponed;
 use crate::saved::selection::keep_selected;
 
 /// Owners are read again before a write if the last read is older. The user may have thought long about the plan.
@@ -65,6 +64,8 @@ const BINDING_WAIT_MAX: Duration = Duration::from_secs(35);
 /// How long claims wait for their owner after that has got its status. An operator that began without the status must
 /// not find only some of them owned: CloudNativePG then chooses its primary among the others.
 const STATUS_WAIT: Duration = Duration::from_secs(5);
+/// How many retries of a write the later stages wait for. The write can need one of them, such as the pods of a webhook.
+const STAGE_RETRIES_MAX: u32 = 6;
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
@@ -192,7 +193,8 @@ impl Restore {
         let mut keys: BTreeSet<Key> = self.archive.unselected_receivers.values().cloned().collect();
         // A sync can create an application at any moment.
         keys.extend(self.saved_applications().cloned());
-        for item in &self.archive.items {
+        for (index, item) in self.archive.items.iter().enumerate() {
+            keys.extend(rollout::to_read(&self.order, &self.live, index, item));
             keys.extend(item.owners.iter().flatten().chain(&item.deployer).cloned());
             keys.extend(item.embedded.iter().map(|it| it.owner.clone()));
             keys.extend(
@@ -208,12 +210,6 @@ impl Restore {
             keys.extend(webhook_endpoints(&self.archive, item));
             if item.key.kind() == ENDPOINTS {
                 keys.insert(Key::new(SERVICE, &item.key.namespace, &item.key.name));
-            }
-        }
-        // A StatefulSet gets its saved template when its old pods are ready.
-        for (pod, set) in self.order.rollouts.members() {
-            if self.live.object(&self.archive.items[set].key).is_some_and(is_postponed) {
-                keys.insert(self.archive.items[pod].key.clone());
             }
         }
         for (key, object) in self.live.objects() {
@@ -403,20 +399,19 @@ impl Restore {
     /// The writes of the first stage that has any. `idle` is the time since a write last succeeded.
     fn next_writes(&self, view: &View<'_>, decisions: &[Decision<'_>], idle: Duration) -> Vec<Write> {
         let is_patient = |limit: Duration| idle < limit.min(self.options.timeout);
-        let is_delayed = |it: &Decision<'_>| match it.delay {
-            Some(Finding::Wait(Wait::Webhook { .. })) => is_patient(WEBHOOK_WAIT_MAX),
-            Some(_) => is_patient(self.options.timeout),
-            None => false,
-        };
-        let is_ready = |it: &Decision<'_>| it.next.is_some() && !is_delayed(it);
-        let holds_back = |it: &Decision<'_>| match it.wait {
+        let is_ready =
+            |it: &Decision<'_>| it.next.is_some() && !(it.delay.is_some() && is_patient(WEBHOOK_WAIT_MAX));
+        let holds_back = |index: usize| match decisions[index].wait {
             Some(Finding::Wait(Wait::StatusSettling)) => true,
             Some(Finding::Wait(Wait::NotServed { .. })) => is_patient(DEFINITION_WAIT_MAX),
+            Some(Finding::Wait(Wait::Refused(_))) => {
+                self.histories[index].setbacks <= STAGE_RETRIES_MAX && idle < self.options.timeout
+            }
             _ => false,
         };
         let stages = || (0..decisions.len()).map(|index| self.stage_of(index)).zip(decisions).enumerate();
-        let first =
-            stages().filter(|(_, (_, it))| is_ready(it) || holds_back(it)).map(|(_, (stage, _))| stage).min();
+        let open = (0..decisions.len()).filter(|index| is_ready(&decisions[*index]) || holds_back(*index));
+        let first = open.map(|index| self.stage_of(index)).min();
         // An object that exists is completed at once. A garbage collector may be about to delete it.
         let chosen = stages()
             .filter(|(_, (stage, it))| is_ready(it) && (Some(*stage) == first || it.creation.is_none()));
@@ -438,14 +433,12 @@ impl Restore {
         let mut keys: BTreeSet<Key> = read.filter(is_unsettled).cloned().collect();
         for (index, _) in decisions.iter().enumerate().filter(|(_, it)| it.delay.is_some()) {
             keys.extend(webhook_endpoints(&self.archive, &self.archive.items[index]));
-            keys.extend(self.order.rollouts.members_of(index).map(|pod| self.archive.items[pod].key.clone()));
         }
-        for (item, decision) in self.archive.items.iter().zip(decisions).filter(|(_, it)| it.wait.is_some()) {
-            if decision.wait == Some(Wait::FirstRevision.into()) {
+        for (index, decision) in decisions.iter().enumerate().filter(|(_, it)| it.wait.is_some()) {
+            let item = &self.archive.items[index];
+            if matches!(decision.wait, Some(Finding::Wait(Wait::FirstRevision | Wait::OldPods { .. }))) {
                 keys.insert(item.key.clone());
-            }
-            if let Some(Finding::Wait(Wait::OldReplica(pod))) = &decision.wait {
-                keys.extend([item.key.clone(), pod.clone()]);
+                keys.extend(rollout::to_read(&self.order, &self.live, index, item));
             }
             // The claim is read again too, because the policy must not return if it is deleted meanwhile.
             keys.extend(volume_of(item).into_iter().flat_map(|volume| [volume, item.key.clone()]));

@@ -82,7 +82,10 @@ impl Restore {
                 history.is_zero_refused = true;
             }
             (409, _) | (404, Method::Patch) => count_patch(history, Wait::Conflict(error)),
-            _ if error.is_temporary() => history.setback = Some(Wait::Refused(error).into()),
+            _ if error.is_temporary() => {
+                history.setback = Some(Wait::Refused(error).into());
+                history.setbacks += 1;
+            }
             (_, Method::PatchStatus) => {
                 self.live.status_writes.insert(key, StatusWrite::Refused(error.message));
             }
@@ -92,7 +95,10 @@ impl Restore {
                 history.managers_refusal =
                     Some(ObjectFinding::ManagersRefused { error, expects_apply }.into());
             }
-            _ => history.failure = Some(Failure::Refused(error).into()),
+            _ => {
+                history.failure = Some(Failure::Refused(error).into());
+                self.live.refused.insert(key);
+            }
         }
     }
 }

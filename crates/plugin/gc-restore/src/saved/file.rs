@@ -2,6 +2,7 @@
 //! for each object.
 
 use gc_api::ObjectExt;
+use gc_api::json::parse_time;
 use serde_json::Value;
 use serde_saphyr::SerializeError;
 
@@ -22,9 +23,11 @@ pub fn header(origin: &str) -> String {
 /// Ends the `origin` in the header of a file that was written before the deletion, and so has all that went.
 pub const BEFORE_DELETION: &str = ", before the deletion";
 
-/// Whether the header at the start of `text` has [`BEFORE_DELETION`].
-pub fn is_from_before_deletion(text: &str) -> bool {
-    version(text).is_some() && text.lines().nth(1).is_some_and(|line| line.ends_with(BEFORE_DELETION))
+/// The time in the header at the start of `text`, if that has [`BEFORE_DELETION`].
+pub fn time_before_deletion(text: &str) -> Option<i64> {
+    version(text)?;
+    let origin = text.lines().nth(1)?.strip_prefix("# ")?.strip_suffix(BEFORE_DELETION)?;
+    parse_time(origin.split(',').next()?)
 }
 
 /// The version in the first line of `text`, or `None` if another program has written the file.

@@ -11,6 +11,7 @@ pub(crate) mod embedded;
 pub mod file;
 pub(crate) mod helm_history;
 pub(crate) mod order;
+pub(crate) mod postponed;
 pub(crate) mod progress_mark;
 pub(crate) mod rollouts;
 pub(crate) mod selection;

@@ -39,7 +39,7 @@ impl Finding {
             Finding::Hold(finding) => holds::hold(finding),
             Finding::Object(finding) => objects::object(finding),
             Finding::Wait(wait) => waits::wait(wait, options),
-            Finding::Failure(failure) => waits::failure(failure),
+            Finding::Failure(failure) => waits::failure(failure, options),
         }
     }
 }

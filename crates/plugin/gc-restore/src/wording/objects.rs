@@ -17,8 +17,12 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
         ObjectFinding::RunsAgain => Remark::note(Reason::RunsAgain, "runs again from the beginning"),
         ObjectFinding::RevisionsMissing => Remark::warning(
             Reason::RevisionsMissing,
-            "was paused or in a rollout, and the files lack its pods, ReplicaSets or ControllerRevisions; new pods start \
-             on the latest revision, and a paused Deployment starts none",
+            "was paused or in a rollout, and the revisions that it ran are unknown or cannot be made again; new pods \
+             start on the latest revision, and a paused Deployment starts none",
+        ),
+        ObjectFinding::Upgraded => Remark::warning(
+            Reason::RevisionsMissing,
+            "was in a rollout, but exists again with all pods on the latest revision",
         ),
         ObjectFinding::FromSnapshot { note, is_confirmed } => {
             Remark::note(Reason::FromSnapshot, note).warning_if(!is_confirmed)

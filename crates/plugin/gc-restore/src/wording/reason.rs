@@ -126,7 +126,7 @@ reasons! {
     OwnerUnknown,
     /// An owner reference is left out to protect the object.
     OwnerWithheld,
-    /// A pod with an earlier revision is not ready, so its DaemonSet would replace it.
+    /// A pod with an earlier revision is not ready, so its workload would replace it.
     PodNotReady,
     /// The cluster lacks an image pull Secret of the workload.
     PullSecretMissing,
@@ -140,9 +140,9 @@ reasons! {
     ReleaseChanged,
     /// The record of the Helm release is missing.
     ReleaseMissing,
-    /// A StatefulSet has its earlier template until its controller has recorded that revision.
+    /// A workload that comes back in steps waits for its controller.
     RevisionUnrecorded,
-    /// A workload was in a rollout, and the files lack its earlier revisions.
+    /// A workload was in a rollout, and does not get its earlier revisions back.
     RevisionsMissing,
     /// The object runs again from the beginning.
     RunsAgain,

@@ -16,15 +16,14 @@ pub(super) fn skip(skip: &Skip, options: &Options) -> Remark {
         Skip::Record => Remark::note(Reason::Record, "only a record of the past"),
         Skip::EarlierRevision => Remark::note(
             Reason::History,
-            "an earlier revision, which no controller makes again; to keep it for kubectl rollout undo, \
-             restore with --include-controlled",
+            "an earlier revision for kubectl rollout undo; it comes back if you may create it, and only with its \
+             workload or with --include-controlled",
         ),
         Skip::MadeByController { is_chosen } => {
             let advice = if *is_chosen { "; to restore them, add --include-controlled" } else { "" };
             Remark::note(Reason::Recreated, format!("a controller makes new ones{advice}"))
         }
         Skip::PodOfJob => Remark::note(Reason::Recreated, "a restored Job makes new ones"),
-        Skip::PodLeftToOperator => Remark::note(Reason::Recreated, "left to its operator"),
         Skip::ClaimLeftToOperator { volume, is_waiting } => {
             let mut message = format!("its data is lost with {volume}; a new claim is left to its operator");
             if *is_waiting {

@@ -6,6 +6,7 @@ use super::reason::Reason;
 use super::remark::Remark;
 use crate::decide::findings::{AdministratorsPart, Failure, Wait};
 use crate::options::Options;
+use crate::saved::postponed::POSTPONED;
 
 const DELETION: &str = "waits until the old object of this name is deleted";
 
@@ -48,28 +49,21 @@ pub(super) fn wait(wait: &Wait, options: &Options) -> Remark {
         Wait::StatusSettling => Remark::note(Reason::StatusSettling, "its operator gets time to read it"),
         Wait::FirstRevision => Remark::note(
             Reason::RevisionUnrecorded,
-            "has its earlier template and the strategy OnDelete until its controller has recorded that revision",
+            "comes back in steps, because it was in a rollout, and waits for its controller",
         ),
-        Wait::OldPod(pod) => Remark::warning(
+        Wait::OldPods { workload, patch } => Remark::note(
             Reason::PodNotReady,
-            format!(
-                "{pod} is not ready yet; the DaemonSet gives such pods the latest revision when it starts"
-            ),
-        ),
-        Wait::OldReplica(pod) => Remark::note(
-            Reason::PodNotReady,
-            format!(
-                "{pod} is not ready yet, and would be replaced; until a run finds it ready, the StatefulSet has its \
-                 earlier template and the strategy OnDelete"
-            ),
-        ),
+            "gets its saved update strategy when its old pods are ready; this patch does not wait, and can move the \
+             others to the latest revision",
+        )
+        .with_command(Command::kubectl("patch").object(&workload.reference()).merge_patch(patch), options),
         Wait::Refused(error) => Remark::note(Reason::Refused, &error.message),
         Wait::Conflict(error) => Remark::note(Reason::Conflict, &error.message),
         Wait::Undone => Remark::note(Reason::Conflict, "somebody else keeps undoing the change"),
     }
 }
 
-pub(super) fn failure(failure: &Failure) -> Remark {
+pub(super) fn failure(failure: &Failure, options: &Options) -> Remark {
     match failure {
         Failure::Unreadable(error) => Remark::warning(Reason::Unreadable, &error.message),
         Failure::Refused(error) => Remark::warning(Reason::Refused, &error.message),
@@ -78,6 +72,24 @@ pub(super) fn failure(failure: &Failure) -> Remark {
         }
         Failure::DeletedAgain => {
             Remark::warning(Reason::DeletedAgain, "created, but somebody has deleted it again")
+        }
+        Failure::WouldUpgrade(workload) => {
+            let command = options.same_files.clone().mergeable(&workload.reference().type_and_name());
+            Remark::warning(
+                Reason::RevisionsMissing,
+                "held back, because it has claims and was in a rollout, and the revisions that it ran are unknown or \
+                 cannot be made again; to start all pods on the latest revision, which may upgrade their data for good",
+            )
+            .with_command(command.namespace(&workload.namespace), options)
+        }
+        Failure::TemplateChanged(workload) => {
+            let command = Command::kubectl("annotate").object(&workload.reference());
+            let message = format!(
+                "has got another template since a restore began its rollout; apply what you want of the saved fields in \
+                 its annotation {POSTPONED}, and then run"
+            );
+            Remark::warning(Reason::Conflict, message)
+                .with_command(command.word(&format!("{POSTPONED}-")), options)
         }
         Failure::UnknownKind { kind, version, has_other_version } => {
             let advice = if *has_other_version { "convert the file" } else { "install its definition" };

@@ -75,7 +75,9 @@ fn undo_on_default_server(world: &World<'_>) -> Result<()> {
         "made_again",
         "stalled_rollouts",
         "stalled_daemons",
+        "ordered_rollout",
         "manual_rollouts",
+        "finished_rollouts",
         "leader_in_endpoints",
     ];
     // These delete cluster-scoped objects, which `undo` would offer to each case that deletes something at that moment.

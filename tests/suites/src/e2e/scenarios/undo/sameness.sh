@@ -54,29 +54,56 @@ held_rollouts() {
     soon runs statefulset '16 16 16'
 }
 
+# stalled_set POLICY: the first replica is ready on app:15, and the second never gets ready on app:16.
+stalled_set() {
+    workload StatefulSet "replicas: 2, podManagementPolicy: $1"
+    soon has pod/statefulset-0 .kind Pod; make_ready pod/statefulset-0
+    soon runs statefulset '15 15'; make_ready pod/statefulset-1
+    k set image statefulset/statefulset app=app:16
+    soon runs statefulset '15 16'
+}
+
+# Passes if `kubectl rollout undo` gives the workload the image app:15 again.
+rolls_back() {
+    soon k rollout undo "$1" --dry-run=client
+    k rollout undo "$1"
+    is "$1" '.spec.template.spec.containers[0].image' app:15
+}
+
 stalled_rollouts() {
     begin
-    workload StatefulSet 'replicas: 2, podManagementPolicy: Parallel'
+    stalled_set Parallel
     workload Deployment 'replicas: 3'
-    soon runs statefulset '15 15'; soon runs deployment '15 15 15'
-    for pod in $(k get pods -o name); do make_ready "$pod"; done
-    k set image statefulset/statefulset deployment/deployment app=app:16
-    soon runs statefulset '15 16'; soon runs deployment '15 15 15 16'
+    soon runs deployment '15 15 15'
+    for pod in $(k get pods -l app=deployment -o name); do make_ready "$pod"; done
+    k set image deployment/deployment app=app:16
+    soon runs deployment '15 15 15 16'
     gc 0 delete statefulset/statefulset deployment/deployment --yes --save saved.yaml
     soon has_no pods
     # From Kubernetes 1.37, the controller would replace the old pod while it is not ready.
-    gc 1 restore -f saved.yaml --yes --timeout 5s; said "statefulset-0 is not ready yet"
+    gc 1 restore -f saved.yaml --yes --timeout 5s; said "kubectl patch statefulset.apps/statefulset"
     runs statefulset '15 16' || fail "the rollout has gone on"
-    rm output
-    gc 0 restore -f saved.yaml --yes &
-    soon grep -qs "is not ready yet" output
-    has statefulset/statefulset .spec.updateStrategy.type OnDelete || fail "the second run has not waited"
     make_ready pod/statefulset-0
-    wait $!
-    soon has statefulset/statefulset .status.observedGeneration 2
+    gc 0 restore -f saved.yaml --yes
+    soon has statefulset/statefulset .status.observedGeneration 3
+    is statefulset/statefulset .spec.updateStrategy.rollingUpdate.partition 0
     soon has deployment/deployment .status.updatedReplicas 1
     soon runs statefulset '15 16'; soon runs deployment '15 15 15 16'
     gc 0 restore -f saved.yaml --yes; said "Nothing to do"
+    rolls_back statefulset/statefulset; rolls_back deployment/deployment
+}
+
+ordered_rollout() {
+    begin
+    stalled_set OrderedReady
+    k delete statefulset/statefulset
+    soon has_no pods
+    gc 0 undo statefulset/statefulset --yes &
+    soon has statefulset/statefulset .status.observedGeneration 2
+    make_ready pod/statefulset-0
+    wait $!
+    soon has statefulset/statefulset .status.observedGeneration 3
+    soon runs statefulset '15 16'
 }
 
 # Its controller would replace an old pod that is not ready.
@@ -86,16 +113,16 @@ stalled_daemons() {
     soon runs daemonset '15 15'
     for pod in $(k get pods -o name); do make_ready "$pod"; done
     k set image daemonset/daemonset app=app:16
-    soon runs daemonset '15 16'
+    soon runs daemonset '15 16'; soon has daemonset/daemonset .status.updatedNumberScheduled 1
     k delete daemonset/daemonset
     soon has_no pods
     gc 0 undo daemonset/daemonset --yes &
-    soon grep -qs "is not ready yet" output
-    absent daemonset/daemonset
-    make_ready "$(k get pods -l pod-template-generation=1 -o name)"
+    soon has daemonset/daemonset .status.observedGeneration 2
+    runs daemonset '15 15' || fail "the rollout has gone on"
+    for pod in $(k get pods -o name); do make_ready "$pod"; done
     wait $!
-    soon has daemonset/daemonset .status.currentNumberScheduled 2
-    runs daemonset '15 16' || fail "the rollout has gone on"
+    soon runs daemonset '15 16'
+    rolls_back daemonset/daemonset
 }
 
 manual_rollouts() {
@@ -106,13 +133,29 @@ manual_rollouts() {
     soon runs statefulset '15 15'; soon runs daemonset 15
     k set image statefulset/statefulset daemonset/daemonset app=app:16
     soon has statefulset/statefulset .status.observedGeneration 2
-    k delete pod statefulset-0
-    soon runs statefulset '16 15'
+    soon has daemonset/daemonset .status.observedGeneration 2
+    k delete pod statefulset-1
+    soon runs statefulset '15 16'
     kubectl delete namespace "$ns"
     gc 0 undo "namespace/$ns" --yes
     soon has statefulset/statefulset .status.replicas 2
-    soon has daemonset/daemonset .status.currentNumberScheduled 1
-    soon runs statefulset '16 15'; soon runs daemonset 15
+    soon has daemonset/daemonset .status.observedGeneration 2
+    soon runs statefulset '15 16'; soon runs daemonset 15
+    is statefulset/statefulset .spec.updateStrategy.type OnDelete
+}
+
+# No pod is on the earlier revisions any more.
+finished_rollouts() {
+    begin
+    workload StatefulSet 'replicas: 0'; workload Deployment 'replicas: 0'; workload DaemonSet 'minReadySeconds: 0'
+    local all=(statefulset/statefulset deployment/deployment daemonset/daemonset) one
+    for one in "${all[@]}"; do soon has "$one" .status.observedGeneration 1; done
+    k set image "${all[@]}" app=app:16
+    for one in "${all[@]}"; do soon has "$one" .status.observedGeneration 2; done
+    k delete "${all[@]}"
+    soon has_no controllerrevisions,replicasets
+    gc 0 undo "${all[@]}" --yes
+    for one in "${all[@]}"; do rolls_back "$one"; done
 }
 
 leader_in_endpoints() {
