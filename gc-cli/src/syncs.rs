@@ -176,16 +176,14 @@ fn patch_command(switch: &Switch, patch: &Value) -> Command {
 /// Without it, the pause is one that all versions of Argo CD understand.
 fn read_definition(cluster: &Cluster) -> Option<Value> {
     let resource = cluster.built_in("apiextensions.k8s.io", "customresourcedefinitions")?;
-    cluster.client.read_object(resource, "", "applications.argoproj.io").ok()
+    cluster.get(resource, "", "applications.argoproj.io").for_advice()
 }
 
 /// The objects of this name, in all namespaces if `wanted` has none. A failure is also recorded.
 fn find(cluster: &Cluster, wanted: &Reference) -> Result<Vec<Value>, Error> {
-    let mut found = Vec::new();
-    if let Some(resource) = cluster.kinds.resolve_in_group(&wanted.group, &wanted.kind) {
-        let query = ListQuery { namespace: &wanted.namespace, name: &wanted.name, ..ListQuery::default() };
-        let listed = cluster.client.list_selected(resource, query, &mut |object| found.push(object));
-        listed.inspect_err(|error| cluster.gaps.add_unread(resource, error))?;
-    }
-    Ok(found)
+    let Some(resource) = cluster.kinds.resolve_in_group(&wanted.group, &wanted.kind) else {
+        return Ok(Vec::new());
+    };
+    let query = ListQuery { namespace: &wanted.namespace, name: &wanted.name, ..ListQuery::default() };
+    cluster.list_whole(resource, query).needed().inspect_err(|error| cluster.gaps.add_unread(resource, error))
 }

@@ -13,8 +13,6 @@ fn x1_namespace_while_an_aggregated_api_is_down() {
         delete ns/shop
         down metrics.k8s.io/v1beta1
         $ why namespace shop
-        > This answer is incomplete, because requests failed for metrics.k8s.io/v1beta1 (the API server cannot reach this API)
-        >
         > namespace/shop has been terminating for 3d and is stuck. It needs manual action.
         >
         > API metrics.k8s.io/v1beta1 is not available, so nobody knows whether it has objects here

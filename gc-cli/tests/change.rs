@@ -358,6 +358,8 @@ fn x6_unreadable_owner_does_not_prevent_a_safe_release() {
         > Remove the owner configmap/owner from configmap/child
         >   Effect   it is deleted when its other owners are gone: configmap/other (exists), configmap/unreadable (unknown: the server answered 500 Failure: error 500)
         >
+        > Advice may be missing, because requests failed for configmaps (error 500)
+        >
         > Do you want to change it in CLUSTER? [y/N] configmap/child was changed.
         > exit status 0
         > owners ["other", "unreadable"], finalizers null

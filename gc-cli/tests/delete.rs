@@ -766,7 +766,7 @@ fn objects_that_helm_keeps_stay() {
 
 #[test]
 fn outages_can_be_accepted() {
-    for outage in ["down metrics.k8s.io/v1beta1", "broken widgets.example.com"] {
+    for outage in ["down other.example/v1", "broken widgets.example.com"] {
         let front = cluster(&format!("cm/a @shop\nwidgets/a @shop\n{outage}"));
         assert_eq!(delete(&front, "cm/a", 1, "add --allow-unlisted"), [""; 0]);
         assert_eq!(delete(&front, "cm/a --allow-unlisted", 0, "not shown and not saved").len(), 1);
@@ -774,10 +774,10 @@ fn outages_can_be_accepted() {
     let front = cluster("cm/a @shop\nfailing 500 */secrets");
     assert_eq!(delete(&front, "cm/a --allow-unlisted", 1, "the plan is incomplete"), [""; 0]);
 
-    let front = cluster("down metrics.k8s.io/v1beta1");
-    let object = json!({"metadata": {"name": "v1beta1.metrics.k8s.io"}, "spec": {"group": "metrics.k8s.io", "version": "v1beta1"}});
+    let front = cluster("down other.example/v1");
+    let object = json!({"metadata": {"name": "v1.other.example"}, "spec": {"group": "other.example", "version": "v1"}});
     front.with(|server| create(server, "/apis/apiregistration.k8s.io/v1/apiservices", &object));
-    assert_eq!(delete(&front, "apiservices/v1beta1.metrics.k8s.io", 0, "Done.").len(), 1);
+    assert_eq!(delete(&front, "apiservices/v1.other.example", 0, "Done.").len(), 1);
 }
 
 #[test]

@@ -25,6 +25,7 @@ mod open_rescues;
 mod preview;
 mod price;
 mod proof;
+mod reading;
 mod released;
 mod rescue;
 mod rescues;

@@ -44,23 +44,21 @@ fn undo_without_the_secrets_is_no_success() {
 
 #[test]
 fn undo_follows_the_rule_of_delete() {
-    for (forbidden, flag, status, expected) in [
-        ("services", "--yes", 0, "Created 1 object"),
-        ("clusterroles", "--yes", 0, "Created 1 object"),
-        ("secrets", "--yes", 2, "you may not list secrets"),
-        ("secrets", "", 2, "you may not list secrets"),
-        ("widgets", "--yes", 2, "you may not list widgets.example.com"),
-        ("widgets", "", 0, "you may not list them: widgets.example.com"),
+    for (object, forbidden, flag, status, expected) in [
+        ("widgets.example.com/w", "services", "--yes", 0, "Created 1 object"),
+        ("widgets.example.com/w", "clusterroles", "--yes", 0, "Created 1 object"),
+        ("widgets.example.com/w", "secrets", "--yes", 2, "you may not list secrets"),
+        ("widgets.example.com/w", "secrets", "", 2, "you may not list secrets"),
+        ("widgets.example.com/w", "gadgets", "--yes", 2, "you may not list gadgets.example.com"),
+        ("widgets.example.com/w", "gadgets", "", 0, "you may not list them: gadgets.example.com"),
+        // A ConfigMap hardly ever has dependents.
+        ("cm/settings", "secrets", "--yes", 0, "you may not list them: secrets"),
+        ("cm/settings", "gadgets", "--yes", 0, "you may not list them: gadgets.example.com"),
     ] {
-        let (front, _) = start("define Widget widgets.example.com\nns/shop\ncm/settings @shop");
-        change(&front, &format!("delete cm/settings @shop; forbidden {forbidden}"));
-        says(
-            &front,
-            &TempDir::new().unwrap(),
-            &format!("undo cm/settings --save DIR {flag}"),
-            status,
-            expected,
-        );
+        let kinds = "define Widget widgets.example.com\ndefine Gadget gadgets.example.com";
+        let (front, _) = start(&format!("{kinds}\nns/shop\ncm/settings @shop\nwidgets/w @shop"));
+        change(&front, &format!("delete {object} @shop; forbidden {forbidden}"));
+        says(&front, &TempDir::new().unwrap(), &format!("undo {object} --save DIR {flag}"), status, expected);
     }
 }
 

@@ -1,18 +1,19 @@
-//! The connection to an API server, and the reads that return their result.
+//! The connection to an API server, and the resources that it serves.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
 use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use gc_api::{Kinds, ObjectExt, Reference, ServedBy, Target};
-use gc_client::{ApiResource, Client, Discovery, Error, Options, Request};
+use gc_client::{ApiResource, Client, Discovery, Error, Options};
 use gc_graph::group_of;
 use serde_json::Value;
 
 use super::connection::Connection;
 use super::gaps::{Fault, Gap, Gaps};
+use super::objects::CLUSTER_LIST_FROM;
 use super::parallel::map_in_parallel;
+use super::read::{Door, Read};
 use super::types::Types;
 use crate::output::failure::Failure;
 use crate::output::progress::Indicator;
@@ -37,7 +38,7 @@ impl Lookup {
 
 /// An API server, with the user's permissions. It keeps no objects.
 pub(crate) struct Cluster {
-    pub(crate) client: Client,
+    pub(super) door: Door,
     pub(crate) discovery: Discovery,
     pub(crate) kinds: Kinds,
     pub(crate) types: Types,
@@ -73,7 +74,7 @@ impl Cluster {
             types,
             server: connection.describe(&config),
             clock_skew_s: client.clock_skew_s(),
-            client,
+            door: Door::new(client),
             is_namespace_given: connection.namespace.is_some(),
             is_all_namespaces: connection.all_namespaces,
             progress,
@@ -133,31 +134,10 @@ impl Cluster {
             let is_unavailable = self.note_unavailable(|version| group_of(version) == group);
             return if is_unavailable { Lookup::Unknown } else { Lookup::Absent };
         };
-        match self.client.read_object(resource, namespace, name) {
-            Err(Error::Status(status)) if status.proves_absent(resource, name) => Lookup::Absent,
-            read => self.noting(resource, read).map_or(Lookup::Unknown, Lookup::Found),
+        match self.find(resource, namespace, name).optional() {
+            Some(found) => found.map_or(Lookup::Absent, Lookup::Found),
+            None => Lookup::Unknown,
         }
-    }
-
-    /// Reads a full object. Returns `None` if it does not exist or cannot be read, and records a failed request.
-    pub(crate) fn read_if_possible(
-        &self,
-        resource: &ApiResource,
-        namespace: &str,
-        name: &str,
-    ) -> Option<Value> {
-        match self.client.read_object(resource, namespace, name) {
-            Err(Error::Status(status)) if status.proves_absent(resource, name) => None,
-            read => self.noting(resource, read),
-        }
-    }
-
-    /// Lists the full objects at `path` in one request, without pagination. Use this only for short lists.
-    pub(crate) fn list_objects(&self, path: &str) -> Result<Vec<Value>, Error> {
-        let response = self.client.send_ok(&Request::get(path, "application/json"))?;
-        let list: Value = serde_json::from_slice(&response.body)
-            .map_err(|error| Error::Decode { request: format!("GET {path}"), cause: error.to_string() })?;
-        Ok(list["items"].as_array().cloned().unwrap_or_default())
     }
 
     /// The whole objects of a resource in some namespaces. There are none if the server lacks the resource.
@@ -166,40 +146,35 @@ impl Cluster {
         group: &str,
         resource: &str,
         namespaces: &BTreeSet<String>,
-    ) -> Result<Vec<Value>, Error> {
-        /// With more namespaces than this, one list of the whole cluster is faster.
-        const NAMESPACES_MAX: usize = 8;
-        let Some(resource) = self.built_in(group, resource) else { return Ok(Vec::new()) };
-        let list = |namespace: &str| {
+    ) -> Read<'_, Vec<Value>> {
+        self.ask(&resource, |_| {
+            let Some(resource) = self.built_in(group, resource) else { return Ok(Vec::new()) };
             let mut objects = Vec::new();
-            self.client.list_objects(resource, namespace, &mut |object| {
-                if namespaces.contains(object.namespace()) {
-                    objects.push(object);
+            if namespaces.len() >= CLUSTER_LIST_FROM {
+                let keep = |object: Value| {
+                    objects.extend(Some(object).filter(|it| namespaces.contains(it.namespace())))
+                };
+                match self.list_each(resource, "", keep).needed() {
+                    Err(Error::Status(status)) if status.code == 403 => {}
+                    Ok(()) if self.gaps.has_unparsed_in(namespaces) => {}
+                    listed => return listed.map(|()| objects),
                 }
-            })?;
-            Ok(objects)
-        };
-        if NAMESPACES_MAX < namespaces.len() {
-            match list("") {
-                Err(Error::Status(status)) if status.code == 403 => {}
-                listed => return listed,
             }
-        }
-        let mut objects = Vec::new();
-        for listed in map_in_parallel(namespaces.iter().map(String::as_str).collect(), list) {
-            objects.extend(listed?);
-        }
-        Ok(objects)
+            let lists =
+                map_in_parallel(namespaces.iter().collect(), |it| self.list_whole(resource, it).needed());
+            Ok(lists.into_iter().collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect())
+        })
     }
 
     /// The whole PersistentVolumes that are wanted.
-    pub(crate) fn list_volumes(&self, is_wanted: impl Fn(&Value) -> bool) -> Result<Vec<Value>, Error> {
-        let mut volumes = Vec::new();
-        if let Some(resource) = self.built_in("", "persistentvolumes") {
-            self.client
-                .list_objects(resource, "", &mut |volume| volumes.extend(Some(volume).filter(&is_wanted)))?;
-        }
-        Ok(volumes)
+    pub(crate) fn list_volumes(&self, is_wanted: impl Fn(&Value) -> bool) -> Read<'_, Vec<Value>> {
+        self.ask(&"persistentvolumes", |_| {
+            let mut volumes = Vec::new();
+            if let Some(resource) = self.built_in("", "persistentvolumes") {
+                self.list_each(resource, "", |it| volumes.extend(Some(it).filter(&is_wanted))).needed()?;
+            }
+            Ok(volumes)
+        })
     }
 
     /// The API server's time in seconds since the Unix epoch.
@@ -214,11 +189,6 @@ impl Cluster {
             Error::Status(status) if status.code == 403 => format!("you may not read {resource}"),
             _ => format!("{resource} cannot be read"),
         }
-    }
-
-    /// Like `Result::ok`, but calls [`Gaps::add_unread`] for an error.
-    pub(crate) fn noting<T>(&self, what: &dyn Display, result: Result<T, Error>) -> Option<T> {
-        result.map_err(|error| self.gaps.add_unread(what, &error)).ok()
     }
 
     /// Records the failed discovery of each API version for which `is_needed` is true. Returns whether there is one.

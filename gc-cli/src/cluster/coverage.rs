@@ -2,11 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cluster, ClusterView};
+use super::{Cluster, ClusterView, Gap};
 use crate::output::coverage::Coverage;
 use crate::output::rights::Rights;
 use crate::output::style::Style;
 use crate::output::text::shorten;
+
+fn unparsed(gap: Gap) -> Option<String> {
+    let Gap::Unparsed { resource, namespace } = gap else { return None };
+    Some(format!("{resource} in {namespace}"))
+}
+
+fn unadvised(gap: Gap) -> Option<String> {
+    let Gap::Unadvised(what, fault) = gap else { return None };
+    Some(format!("{what} ({fault})"))
+}
 
 impl Coverage for Cluster {
     fn failures(&self) -> BTreeMap<String, String> {
@@ -17,7 +27,12 @@ impl Coverage for Cluster {
         let owners =
             self.gaps.too_many_owners().into_iter().map(|place| format!("missing owners in {place}"));
         let hidden = &self.gaps.forbidden() | &self.gaps.only_at_home();
-        hidden.into_iter().chain(self.gaps.failures().into_keys()).chain(owners).collect()
+        hidden
+            .into_iter()
+            .chain(self.gaps.failures().into_keys())
+            .chain(owners)
+            .chain(self.gaps.select::<_, Vec<String>>(unparsed))
+            .collect()
     }
 
     fn footer(&self, style: &Style) -> Vec<String> {
@@ -32,11 +47,17 @@ impl Coverage for Cluster {
         for (why, names) in [
             ("the API server cannot list them", self.gaps.unlisted().into_keys().collect()),
             ("more than 1,000 owners are missing there", self.gaps.too_many_owners()),
+            ("an object cannot be parsed", self.gaps.select(unparsed)),
         ] {
             if !names.is_empty() {
                 let names = shorten(names.iter().map(String::as_str).collect(), 10);
                 lines.push(format!("Not included, because {why}: {names}"));
             }
+        }
+        let unadvised: Vec<String> = self.gaps.select(unadvised);
+        if !unadvised.is_empty() {
+            let names = shorten(unadvised.iter().map(String::as_str).collect(), style.shown_max());
+            lines.push(format!("Advice may be missing, because requests failed for {names}"));
         }
         lines
     }

@@ -5,6 +5,7 @@ use std::fmt::{self, Display};
 use std::sync::Mutex;
 
 use gc_client::Error;
+use gc_graph::group_of;
 use gc_threads::lock;
 
 /// Something that an answer lacks. Most name a resource or an API version.
@@ -19,6 +20,13 @@ pub(crate) enum Gap {
     Unread(String, Fault),
     /// A request has failed, so objects are missing.
     Unlisted(String, Fault),
+    /// A request has failed that could only have added advice.
+    Unadvised(String, Fault),
+    /// A list of all namespaces lacks an object of another namespace.
+    Unparsed {
+        resource: String,
+        namespace: String,
+    },
     /// In this namespace, or in "the cluster", too many owners are missing to read them all.
     TooManyOwners(String),
 }
@@ -46,6 +54,12 @@ impl Gap {
     pub(crate) fn missing_resource(&self) -> Option<&String> {
         if let Gap::Forbidden(name) | Gap::Unlisted(name, _) = self { Some(name) } else { None }
     }
+}
+
+/// Whether an API version has only measurements, which nobody can delete or restore. Its discovery cannot show that
+/// while it is down.
+pub(crate) fn is_metrics(api_version: &str) -> bool {
+    ["metrics.k8s.io", "custom.metrics.k8s.io", "external.metrics.k8s.io"].contains(&group_of(api_version))
 }
 
 impl Fault {
@@ -109,11 +123,21 @@ impl Gaps {
         self.extend(fault.map(|fault| Gap::Unread(what.to_string(), fault)));
     }
 
-    /// Runs `read` without counting its failed requests. Its result must be safe whatever they would have returned.
+    pub(super) fn add_unadvised(&self, what: &str, error: &Error) {
+        let fault = Fault::of(error)
+            .filter(|fault| *fault != Fault::NotFound && !matches!(error, Error::Invalid { .. }));
+        self.extend(fault.map(|fault| Gap::Unadvised(what.into(), fault)));
+    }
+
+    /// Like [`Read::for_advice`](super::Read::for_advice), for all reads of `read`.
     pub(crate) fn tolerate<T>(&self, read: impl FnOnce() -> T) -> T {
         let before = self.all();
         let result = read();
-        self.remove(|gap| matches!(gap, Gap::Unread(..)) && !before.contains(gap));
+        for gap in self.remove(|gap| matches!(gap, Gap::Unread(..)) && !before.contains(gap)) {
+            if let Gap::Unread(what, fault) = gap {
+                self.extend([Gap::Unadvised(what, fault)]);
+            }
+        }
         result
     }
 
@@ -136,7 +160,9 @@ impl Gaps {
     /// The failed requests. If there is one, the answer is incomplete.
     pub(crate) fn failures(&self) -> BTreeMap<String, Fault> {
         self.select(|gap| match gap {
-            Gap::Unread(name, fault) | Gap::Unlisted(name, fault) => Some((name, fault)),
+            Gap::Unread(name, fault) | Gap::Unlisted(name, fault) if !is_metrics(&name) => {
+                Some((name, fault))
+            }
             _ => None,
         })
     }
@@ -145,11 +171,17 @@ impl Gaps {
         self.select(|gap| gap.missing_resource().cloned())
     }
 
+    pub(super) fn has_unparsed_in(&self, namespaces: &BTreeSet<String>) -> bool {
+        lock(&self.0)
+            .iter()
+            .any(|gap| matches!(gap, Gap::Unparsed { namespace, .. } if namespaces.contains(namespace)))
+    }
+
     pub(crate) fn is_confined(&self) -> bool {
         lock(&self.0).contains(&Gap::OtherNamespaces)
     }
 
-    fn select<T, C: FromIterator<T>>(&self, pick: impl Fn(Gap) -> Option<T>) -> C {
+    pub(super) fn select<T, C: FromIterator<T>>(&self, pick: impl Fn(Gap) -> Option<T>) -> C {
         self.all().into_iter().filter_map(pick).collect()
     }
 }

@@ -12,17 +12,17 @@ pub(crate) mod owners;
 mod parallel;
 pub(crate) mod port_forward;
 mod reach;
-mod reader;
+mod read;
 mod related;
 mod search;
 mod served_by;
 mod stored;
 pub(crate) mod types;
 pub(crate) mod users;
+mod view;
 
 pub(crate) use self::api::{Cluster, Lookup};
-pub(crate) use self::gaps::{Fault, Gap};
-pub(crate) use self::parallel::{
-    SMALL_REQUESTS_MAX, SharedReads, both, map_in_parallel, send_in_parallel, send_urgently,
-};
-pub(crate) use self::reader::{ClusterView, Outline, WholeRead};
+pub(crate) use self::gaps::{Fault, Gap, is_metrics};
+pub(crate) use self::parallel::{REQUESTS_MAX, SharedReads, both, map_in_parallel};
+pub(crate) use self::read::Read;
+pub(crate) use self::view::{ClusterView, Outline, WholeRead};

@@ -47,7 +47,7 @@ impl Relatives {
         let targets = targets.into_iter().map(|it| (it.resource.path(&it.namespace, &it.name), it));
         let distinct = BTreeMap::from_iter(targets);
         let reads = map_in_parallel(distinct.values().collect(), |Target { resource, namespace, name }| {
-            cluster.client.read(resource, namespace, name)
+            cluster.get_metadata(resource, namespace, name).needed()
         });
         let missing = distinct.values().zip(&reads).filter(|(Target { resource, name, .. }, read)| {
             resource.namespaced && matches!(read, Err(Error::Status(it)) if it.proves_absent(resource, name))
@@ -65,7 +65,7 @@ impl Relatives {
         name: &str,
     ) -> Result<ObjectMeta, Error> {
         let known = self.reads.get(&resource.path(namespace, name)).cloned();
-        known.unwrap_or_else(|| cluster.client.read(resource, namespace, name))
+        known.unwrap_or_else(|| cluster.get_metadata(resource, namespace, name).needed())
     }
 
     /// False if the namespace cannot be read, which is recorded in `cluster`.
@@ -170,12 +170,12 @@ fn search_elsewhere<'t>(
     let results = map_in_parallel(lists, |(resource, name, names)| {
         let mut homes = Homes::new();
         let query = ListQuery { name, ..ListQuery::default() };
-        let listed = cluster.client.list_metadata(resource, query, &mut |owner| {
+        let listed = cluster.scan_selected(resource, query, |owner| {
             if names.contains(owner.name) {
                 homes.insert(owner.uid.into(), owner.namespace.into());
             }
         });
-        (resource.path("", ""), listed.map(|_| homes))
+        (resource.path("", ""), listed.needed().map(|()| homes))
     });
     let mut elsewhere: BTreeMap<String, Vec<_>> = BTreeMap::new();
     for (path, result) in results {

@@ -7,6 +7,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 
 use gc_api::ObjectExt;
 use gc_api::json::{Json, text};
+use gc_client::ListQuery;
 use gc_client::{Error, Review};
 use serde_json::{Value, json};
 
@@ -193,10 +194,10 @@ pub(crate) fn find_labelled(
 
 /// The running pods with gc-daemon's label. An empty `namespace` means all.
 fn running_pods(cluster: &Cluster, namespace: &str, label: &str) -> Result<Vec<Value>, ForwardError> {
-    let path = cluster.built_in("", "pods").ok_or(ForwardError::PodsNotServed)?.path(namespace, "");
-    // With the version 0, the API server answers from its cache and does not read all pods from etcd.
-    let query = format!("labelSelector=app.kubernetes.io%2Fname%3D{label}&resourceVersion=0");
-    let mut pods = cluster.list_objects(&format!("{path}?{query}")).map_err(ForwardError::Search)?;
+    let resource = cluster.built_in("", "pods").ok_or(ForwardError::PodsNotServed)?;
+    let labels = &format!("app.kubernetes.io/name={label}");
+    let query = ListQuery { namespace, labels, may_be_stale: true, ..ListQuery::default() };
+    let mut pods = cluster.list_whole(resource, query).needed().map_err(ForwardError::Search)?;
     pods.retain(|pod| pod["status"]["phase"] == "Running");
     Ok(pods)
 }
@@ -212,10 +213,10 @@ fn trusted(cluster: &Cluster, mut pods: Vec<Value>) -> Result<Vec<Value>, Forwar
             "user": format!("system:serviceaccount:{namespace}:{name}"),
             "resourceAttributes": {"verb": "list", "group": "*", "resource": "*"},
         });
-        match cluster.client.review(Review::SubjectAccess, &spec) {
-            Ok(status) => allowed.extend((status["allowed"] == true).then_some(account)),
-            Err(_) => break,
-        }
+        let review =
+            cluster.ask(&"subjectaccessreviews", |client| client.review(Review::SubjectAccess, &spec));
+        let Some(status) = review.for_advice() else { break };
+        allowed.extend((status["allowed"] == true).then_some(account));
     }
     pods.retain(|pod| allowed.contains(&account_of(pod)));
     if pods.is_empty() && !accounts.is_empty() {

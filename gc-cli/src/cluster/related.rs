@@ -6,7 +6,7 @@ use gc_graph::Uid;
 use gc_inventory::Scope;
 use gc_uninstall::scope::{is_in_outline, related};
 
-use super::reader::{ClusterView, Outline};
+use super::view::{ClusterView, Outline};
 
 /// From this number of namespaces, one cluster-wide list is faster than a list of each.
 const CLUSTER_WIDE_FROM: usize = 10;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use gc_client::{ApiResource, Error};
+use gc_client::ApiResource;
 use gc_inventory::Scope;
 
 use super::gaps::Gap;
-use super::reader::ClusterView;
+use super::view::ClusterView;
 use crate::output::failure::Failure;
 
 impl ClusterView {
@@ -54,10 +54,8 @@ impl ClusterView {
         let Some(namespaces) = self.built_in("", "namespaces").filter(|_| self.is_namespace_given) else {
             return Ok(());
         };
-        match self.client.read(namespaces, "", &self.namespace) {
-            Err(Error::Status(status)) if status.proves_absent(namespaces, &self.namespace) => {
-                return Err(Error::Status(status).into());
-            }
+        match self.get_metadata(namespaces, "", &self.namespace).needed() {
+            Err(error) if self.proves_absent(namespaces, &self.namespace, &error) => return Err(error.into()),
             Err(error) => self.gaps.add_unread(namespaces, &error),
             Ok(_) => {}
         }

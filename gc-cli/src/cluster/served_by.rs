@@ -1,9 +1,8 @@
 //! Asks the server who serves a resource.
 
 use gc_api::{ServedBy, is_built_in};
-use gc_client::{ApiResource, Request};
+use gc_client::ApiResource;
 use gc_threads::lock;
-use serde_json::Value;
 
 use super::Cluster;
 
@@ -22,17 +21,14 @@ impl Cluster {
         }
         let Some(package) = resource.group.strip_suffix(".k8s.io") else { return false };
         let path = format!("/openapi/v3/apis/{}", resource.api_version());
-        let Ok(response) = self.client.send_ok(&Request::get(&path, "application/json")) else {
-            return false;
-        };
-        let document: Value = serde_json::from_slice(&response.body).unwrap_or_default();
+        let Some(document) = self.get_document(&path).for_advice() else { return false };
         let schema = format!("io.k8s.api.{package}.{}.{}", resource.version, resource.kind);
         document["components"]["schemas"][schema].is_object()
     }
 
     fn ask_who_serves(&self, resource: &ApiResource, name: &str) -> Option<ServedBy> {
         if let Some(services) = self.built_in("apiregistration.k8s.io", "apiservices")
-            && let Ok(service) = self.client.read_object(services, "", name)
+            && let Some(service) = self.get(services, "", name).for_advice()
         {
             return Some(ServedBy::of(&service));
         }
@@ -40,6 +36,6 @@ impl Cluster {
             return Some(ServedBy::ApiServer);
         }
         let definitions = self.built_in("apiextensions.k8s.io", "customresourcedefinitions")?;
-        self.client.read(definitions, "", &resource.to_string()).ok().map(|_| ServedBy::ApiServer)
+        self.get_metadata(definitions, "", &resource.to_string()).for_advice().map(|_| ServedBy::ApiServer)
     }
 }

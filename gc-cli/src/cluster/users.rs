@@ -40,7 +40,7 @@ fn find_pods(cluster: &mut ClusterView, claims: &BTreeMap<String, Vec<(String, U
     let pods = cluster.built_in("", "pods")?.clone();
     let resource = cluster.built_in("", "persistentvolumeclaims")?.clone();
     let found = map_in_parallel(claims.iter().collect(), |(namespace, claims)| {
-        users_of_claims(&cluster.client, &pods, &resource, namespace, claims)
+        users_of_claims(cluster.lend_client(), &pods, &resource, namespace, claims)
     });
     let mut count = 0;
     for (claims, ClaimUsers { users, listed }) in claims.values().zip(found) {
@@ -62,9 +62,9 @@ fn find_claims(cluster: &mut ClusterView, volumes: Vec<(String, Uid)>) -> Option
     let resource = cluster.built_in("", "persistentvolumes")?.clone();
     let claims = cluster.built_in("", "persistentvolumeclaims")?.clone();
     let found = map_in_parallel(volumes, |(name, volume)| {
-        let object = cluster.read_if_possible(&resource, "", &name)?;
+        let object = cluster.find(&resource, "", &name).optional()??;
         let ClaimRef { namespace, name, uid } = Volume::new(&object).claim?;
-        let claim = cluster.read_if_possible(&claims, namespace, name)?;
+        let claim = cluster.find(&claims, namespace, name).optional()??;
         let bound = (uid == Some(claim.uid())).then_some(volume);
         Some((claim, bound))
     });

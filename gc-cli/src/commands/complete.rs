@@ -133,10 +133,7 @@ fn types_or_names(
         return Some(names.iter().map(|name| format!("{prefix}{name}")).collect());
     }
     let mut names = Vec::new();
-    cluster
-        .client
-        .list(resource, namespace, &mut |meta| names.push(format!("{prefix}{}", meta.name)))
-        .ok()?;
+    cluster.scan(resource, namespace, |meta| names.push(format!("{prefix}{}", meta.name))).for_advice()?;
     Some(names)
 }
 

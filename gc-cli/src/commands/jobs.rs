@@ -77,13 +77,11 @@ fn list(cluster: &mut ClusterView, profiles: &[Profile], namespace: &str) -> Vec
             continue;
         };
         let Ok(fields) = Fields::new(profile.paths().iter().cloned()) else { continue };
-        let listed = cluster.client.list_fields(&resource, namespace, Some(&fields), &mut |meta| {
+        let read = cluster.scan_fields(&resource, namespace, Some(&fields), |meta| {
             jobs.extend(FinishedJob::new(profile, &resource, &meta, namespace));
             ControlFlow::Continue(())
         });
-        if let Err(error) = listed {
-            cluster.gaps.add_unlisted(resource.to_string(), &error);
-        }
+        read.listed();
     }
     jobs
 }

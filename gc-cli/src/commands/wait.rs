@@ -1,17 +1,17 @@
 //! `kubectl gc wait`: waits until objects are deleted, and prints a line whenever their blockers change.
 
+use std::io;
 use std::time::{Duration, Instant};
-use std::{io, thread};
 
-use gc_api::{Target, is_built_in};
-use gc_client::Error;
+use gc_api::Target;
+use gc_client::ObjectMeta;
 use gc_graph::Uid;
 use gc_print::{Block, age};
 use serde_json::json;
 
 use crate::args::{Format, Objects, SelectorFlags};
+use crate::cluster::ClusterView;
 use crate::cluster::objects::read_metadata;
-use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::json::{self, Document};
 use crate::output::report::{Report, describe_failures};
@@ -19,10 +19,11 @@ use crate::output::style::Style;
 use crate::output::text::{and_more, contents_namespace};
 use crate::select::selector::{Selection, manifest_filter, select};
 
-/// The initial polling interval. It doubles after each poll, up to `PAUSE_MAX`, because polls can be expensive: waiting
-/// for a namespace lists all of its objects each time.
+/// The pause between two reads of the objects. It doubles while nothing goes. A watch ends it early.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
+/// The first pause between two searches for blockers, which doubles too. Each takes a list of every resource.
+const SEARCH_PAUSE_MIN: Duration = Duration::from_secs(1);
 /// If the object's state does not change for this long, `wait` prints a hint to run `kubectl gc why`.
 const HINT_AFTER: Duration = Duration::from_secs(120);
 
@@ -31,12 +32,14 @@ struct Awaited {
     target: Target,
     /// The UID that the object had at first. An object with the same name and another UID is a new one.
     uid: Uid,
+    /// As it was last read.
+    meta: ObjectMeta,
     /// The last state that was printed, and when.
     last: String,
     written: Instant,
 }
 
-/// Polls until all selected objects are gone, and prints what blocks each deletion whenever that changes.
+/// Waits until all selected objects are gone, and prints what blocks each deletion whenever that changes.
 pub(crate) fn wait(
     cluster: &mut ClusterView,
     program: &str,
@@ -60,12 +63,24 @@ pub(crate) fn wait(
     let awaited = selection.found.into_iter().map(|it| Awaited {
         target: it.target,
         uid: Uid::new(&it.meta.uid),
+        meta: it.meta,
         last: String::new(),
         written: start,
     });
     let (mut awaited, mut pause): (Vec<Awaited>, _) = (awaited.collect(), PAUSE_MIN);
+    let mut search_pause = SEARCH_PAUSE_MIN;
+    let mut next_search = start;
     loop {
-        awaited = poll(cluster, program, awaited, start, out)?;
+        let before = awaited.len();
+        awaited = poll(cluster, awaited, start, out)?;
+        if next_search <= Instant::now() {
+            describe(cluster, program, &mut awaited, start, out)?;
+            next_search = Instant::now() + search_pause;
+            search_pause = (2 * search_pause).min(PAUSE_MAX);
+        }
+        if awaited.len() < before {
+            pause = PAUSE_MIN;
+        }
         let Some(first) = awaited.first() else {
             // The objects are gone, so it no longer matters what could not be listed.
             cluster.forget();
@@ -78,7 +93,7 @@ pub(crate) fn wait(
             let names = and_more(cluster.target_name(&first.target), awaited.len() - 1);
             return Err(Failure::new(format!("timed out; {names} still {exist}")));
         }
-        thread::sleep(pause.min(left));
+        cluster.await_deletion(&first.target, pause.min(left));
         pause = (2 * pause).min(PAUSE_MAX);
     }
 }
@@ -99,35 +114,42 @@ fn select_awaited(
     Ok(selection)
 }
 
-/// Reads the objects and writes what has changed. Returns the objects that still exist.
+/// Reads the objects, and names those that have gone. Returns the others.
 fn poll(
     cluster: &mut ClusterView,
-    program: &str,
     awaited: Vec<Awaited>,
     start: Instant,
     out: &mut Report<'_>,
 ) -> Result<Vec<Awaited>, Failure> {
-    cluster.forget();
     let targets: Vec<Target> = awaited.iter().map(|it| it.target.clone()).collect();
-    let replies = read_metadata(&cluster.client, &targets);
-    for (target, reply) in targets.iter().zip(&replies) {
-        if let Ok(Some(meta)) = reply {
-            cluster.observe(&target.resource, meta);
+    let mut remaining = Vec::new();
+    for (object, read) in awaited.into_iter().zip(read_metadata(cluster, &targets)) {
+        if let Some(meta) = read?.filter(|meta| Uid::new(&meta.uid) == object.uid) {
+            remaining.push(Awaited { meta, ..object });
+        } else {
+            let text = format!("{} is gone", cluster.target_name(&object.target));
+            write(cluster, &object.target, start, &text, true, out)?;
         }
     }
-    let mut remaining = Vec::new();
-    for (mut object, reply) in awaited.into_iter().zip(replies) {
-        let Awaited { target, uid, last, written } = &mut object;
+    Ok(remaining)
+}
+
+/// Searches for the blockers of all objects together, and writes what has changed.
+fn describe(
+    cluster: &mut ClusterView,
+    program: &str,
+    awaited: &mut [Awaited],
+    start: Instant,
+    out: &mut Report<'_>,
+) -> io::Result<()> {
+    cluster.forget();
+    for object in awaited.iter() {
+        cluster.observe(&object.target.resource, &object.meta);
+    }
+    let terminating = awaited.iter().filter(|it| it.meta.being_deleted).map(|it| it.uid.clone());
+    cluster.list_holders(&Vec::from_iter(terminating));
+    for Awaited { target, uid, meta, last, written } in awaited {
         let shown = cluster.target_name(target);
-        let meta = match reply {
-            Ok(meta) => meta.filter(|meta| Uid::new(&meta.uid) == *uid),
-            Err(Error::Status(status)) if status.code == 404 && is_definition_gone(cluster, target) => None,
-            Err(error) => return Err(error.into()),
-        };
-        let Some(meta) = meta else {
-            write(cluster, target, start, &format!("{shown} is gone"), true, out)?;
-            continue;
-        };
         let state = if meta.being_deleted {
             blockers(cluster, target, uid, out.style)
         } else {
@@ -136,7 +158,8 @@ fn poll(
         let text = format!("{shown} {state}");
         if text != *last {
             write(cluster, target, start, &text, false, out)?;
-            (*last, *written) = (text, Instant::now());
+            *last = text;
+            *written = Instant::now();
         } else if HINT_AFTER <= written.elapsed() {
             write(
                 cluster,
@@ -148,20 +171,8 @@ fn poll(
             )?;
             *written = Instant::now();
         }
-        remaining.push(object);
     }
-    Ok(remaining)
-}
-
-/// Whether the CustomResourceDefinition of `target` is gone. The server then no longer knows the path of the object.
-fn is_definition_gone(cluster: &Cluster, target: &Target) -> bool {
-    let Some(definitions) = cluster.built_in("apiextensions.k8s.io", "customresourcedefinitions") else {
-        return false;
-    };
-    let name = target.resource.to_string();
-    let is_absent =
-        |error| matches!(error, Error::Status(status) if status.proves_absent(definitions, &name));
-    !is_built_in(&target.resource.group) && cluster.client.read(definitions, "", &name).is_err_and(is_absent)
+    Ok(())
 }
 
 /// Writes one line about `target`. `start` is when the wait began.
@@ -191,8 +202,7 @@ fn write(
 }
 
 /// Describes what blocks the deletion of a terminating object.
-fn blockers(cluster: &mut ClusterView, target: &Target, uid: &Uid, style: &Style) -> String {
-    cluster.list_holders(uid);
+fn blockers(cluster: &ClusterView, target: &Target, uid: &Uid, style: &Style) -> String {
     let causes = cluster.inventory.causes(std::slice::from_ref(uid));
     let titles: Vec<String> = causes
         .iter()

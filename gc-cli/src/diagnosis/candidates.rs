@@ -13,11 +13,10 @@ use gc_inventory::Scope;
 use gc_threads::lock;
 use gc_why_client::object_id;
 
-use crate::cluster::{ClusterView, send_in_parallel};
+use crate::cluster::objects::CLUSTER_LIST_FROM;
+use crate::cluster::{ClusterView, map_in_parallel};
 
 const CLAIMS: &str = "persistentvolumeclaims";
-/// From this number of namespaces, one list of the whole cluster is faster.
-const NAMESPACES_MAX: usize = 10;
 
 /// The lists of one command, by resource and namespace, and whether each has succeeded. "" is the whole cluster.
 #[derive(Default)]
@@ -58,7 +57,7 @@ impl Candidates {
                 _ => of_owners.insert(id.namespace),
             };
         }
-        if of_owners.contains("") || NAMESPACES_MAX <= of_owners.len() {
+        if of_owners.contains("") || of_owners.len() >= CLUSTER_LIST_FROM {
             of_owners = [String::new()].into();
         }
         unlisted.extend(self.list(cluster, &(&namespaces | &of_owners), can_have_data));
@@ -96,12 +95,16 @@ impl Candidates {
             }
         }
         let open = lists.iter().filter(|list| !self.0.contains_key(&key(list))).collect();
-        let client = cluster.client.clone();
-        let (inventory, results) = (Mutex::new(&mut cluster.inventory), Mutex::new(&mut self.0));
-        send_in_parallel(open, |list @ (resource, namespace): &(&ApiResource, &String)| {
+        let (cluster, inventory) = cluster.split();
+        let inventory = Mutex::new(inventory);
+        let results = Mutex::new(&mut self.0);
+        map_in_parallel(open, |list @ (resource, namespace): &(&ApiResource, &String)| {
             let source = lock(&inventory).add_resource(resource);
             let is_listed = source.is_some_and(|source| {
-                client.list(resource, namespace, &mut |meta| lock(&inventory).observe(source, &meta)).is_ok()
+                cluster
+                    .scan(resource, namespace, |meta| lock(&inventory).observe(source, &meta))
+                    .needed()
+                    .is_ok()
             });
             lock(&results).insert(key(list), is_listed);
         });

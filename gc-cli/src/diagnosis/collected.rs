@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use gc_api::{ObjectExt, is_built_in};
+use gc_api::is_built_in;
 use gc_graph::{Node, Uid};
 use gc_why::{Collected, Ownership};
 use gc_why_client::object_id;
 
 use super::holders;
-use crate::cluster::{Cluster, ClusterView, Gap, Lookup};
+use crate::cluster::{Cluster, ClusterView, Gap};
 
 /// The result of [`collected`].
 #[derive(Default)]
@@ -87,8 +87,10 @@ fn is_terminating(cluster: &Cluster, namespace: &str) -> bool {
     if namespace.is_empty() {
         return false;
     }
-    let read = cluster.gaps.tolerate(|| cluster.look_up("", "namespaces", "", namespace));
-    matches!(read, Lookup::Found(object) if object.is_terminating())
+    let resource = cluster.built_in("", "namespaces");
+    resource
+        .and_then(|it| cluster.get_metadata(it, "", namespace).for_advice())
+        .is_some_and(|it| it.being_deleted)
 }
 
 /// Whether `container` is the namespace or the definition of `node`.

@@ -12,7 +12,7 @@ use super::holders;
 use super::losses::Appraiser;
 use super::requests::Requests;
 use crate::cluster::users::find_users;
-use crate::cluster::{Cluster, ClusterView, Fault};
+use crate::cluster::{Cluster, ClusterView, Fault, Gap};
 use crate::output::failure::Failure;
 
 #[derive(Default)]
@@ -79,6 +79,10 @@ fn read_ahead(cluster: &mut ClusterView, appraiser: &Appraiser, questions: &[Que
         }
     }
     if 1 < held.len() {
+        // gc-daemon reports most holders without a list.
+        if cluster.daemon.is_none() {
+            cluster.list_holders(&held);
+        }
         find_users(cluster, &held);
     }
     appraiser.read_ahead(cluster, &deletions);
@@ -154,7 +158,7 @@ fn observe(cluster: &mut ClusterView, id: &ObjectId) -> Uid {
     if !cluster.inventory.graph().get(&uid).is_some_and(|it| it.is_being_deleted())
         && let Some(resource) = cluster.kinds.resolve(&id.api_version, &id.kind).cloned()
         && let Err(error) = cluster.read(&resource, &id.namespace, &id.name)
-        && !matches!(&error, gc_client::Error::Status(status) if status.proves_absent(&resource, &id.name))
+        && !cluster.proves_absent(&resource, &id.name, &error)
     {
         cluster.gaps.add_unread(&resource, &error);
     }
@@ -173,7 +177,7 @@ fn describe(cluster: &ClusterView, targets: &[Uid]) -> Holders {
     holders.groups = cluster.inventory.causes_by_api_group(targets).iter().map(group).collect();
     holders.forbidden = cluster.gaps.forbidden().iter().cloned().collect();
     holders.broken = broken.map(|(name, fault)| (name, fault.to_string())).collect();
-    holders.is_complete = cluster.gaps.all().is_empty();
+    holders.is_complete = cluster.gaps.all().iter().all(|gap| matches!(gap, Gap::Unadvised(..)));
     holders.last_gone_seconds = cluster.remaining.last_gone_seconds;
     holders
 }

@@ -56,13 +56,13 @@ pub(super) fn forget_report(cluster: &mut ClusterView) {
 }
 
 fn list(cluster: &mut ClusterView, target: &Uid) {
-    cluster.list_holders(target);
+    cluster.list_holders(std::slice::from_ref(target));
     // The first round can find the claim of a volume, and the second the pods of that claim.
     for _ in 0..2 {
         if !find_users(cluster, std::slice::from_ref(target)) {
             break;
         }
-        cluster.list_holders(target);
+        cluster.list_holders(std::slice::from_ref(target));
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use gc_api::{ObjectExt, ObjectId, Propagation, Target, is_built_in};
 use gc_assess::{Assessment, Claim, Remedy};
-use gc_client::{ApiResource, Error};
+use gc_client::ApiResource;
 use gc_graph::{Node, Uid};
 use gc_loss::volume::Volume;
 use gc_loss::{Class, Rule};
@@ -190,7 +190,6 @@ impl Appraiser {
                     uids.extend((id.uid.is_empty() || id.uid == object.uid()).then(|| object.graph_uid()));
                 }
                 Ok(None) => {}
-                Err(Error::Status(status)) if status.code == 404 => {}
                 Err(_) => {
                     self.unlisted
                         .extend(can_have_data(&target.resource).then(|| target.resource.to_string()));

@@ -84,7 +84,7 @@ fn objects_from_lists(cluster: &Cluster, open: &BTreeSet<Question>) -> BTreeMap<
         }
     }
     let mut answers = BTreeMap::new();
-    for (index, read) in list_objects(&cluster.client, &targets, |_, object| Some(object)) {
+    for (index, read) in list_objects(cluster, &targets, |_, object| Some(object)) {
         if let Ok(object) = read {
             let answer = object.map_or(Answer::Absent, |object| Answer::Objects(vec![object]));
             answers.insert(questions[index].clone(), answer);
@@ -108,7 +108,7 @@ fn events_from_lists(cluster: &Cluster, open: &BTreeSet<Question>) -> BTreeMap<Q
     }
     groups.retain(|_, questions| LIST_FROM <= questions.len());
     let answers = map_in_parallel(groups.into_iter().collect(), |((namespace, selector), questions)| {
-        let listed = list(&cluster.client, cluster.resource_named("events")?, namespace, "", selector);
+        let listed = listed(cluster, cluster.resource_named("events")?, namespace, "", selector);
         let Ok(Answer::Objects(events)) = listed else { return None };
         let mut by_name: BTreeMap<String, Vec<Value>> = BTreeMap::new();
         for event in events {
@@ -134,10 +134,15 @@ fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
     };
     Some(match question {
         Question::Get { resource, namespace, name } => {
-            with(resource, &|it| get(&cluster.client, it, namespace, name))
+            with(resource, &|it| match cluster.ask(it, |client| get(client, it, namespace, name)).needed() {
+                Err(error @ Error::Decode { .. }) if cluster.leaves_out_unparsed(it, namespace) => {
+                    Ok(failed(&error))
+                }
+                read => read,
+            })
         }
         Question::List { resource, namespace, labels, fields } => {
-            with(resource, &|it| list(&cluster.client, it, namespace, labels, fields))
+            with(resource, &|it| listed(cluster, it, namespace, labels, fields))
         }
         Question::Update { resource, namespace, name } => {
             with(resource, &|it| update(cluster, it, namespace, name))
@@ -155,14 +160,25 @@ fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
                 "verb": verb, "group": group, "resource": resource, "subresource": subresource,
                 "namespace": namespace, "name": name,
             });
-            cluster.client.is_allowed(&attributes).map_or_else(|error| failed(&error), Answer::Allowed)
+            let review = cluster.ask(&verb, |client| client.is_allowed(&attributes));
+            review.needed().map_or_else(|error| failed(&error), Answer::Allowed)
         }
         _ => return None,
     })
 }
 
+fn listed(
+    cluster: &Cluster,
+    resource: &ApiResource,
+    namespace: &str,
+    labels: &str,
+    fields: &str,
+) -> Result<Answer, Error> {
+    list(resource, namespace, labels, fields, |query, sink| cluster.list_each(resource, query, sink).needed())
+}
+
 fn update(cluster: &Cluster, resource: &ApiResource, namespace: &str, name: &str) -> Result<Answer, Error> {
-    let Err(error) = cluster.client.check_update(resource, namespace, name) else {
+    let Err(error) = cluster.ask(resource, |it| it.check_update(resource, namespace, name)).needed() else {
         return Ok(Answer::Accepted);
     };
     match &error {
@@ -178,7 +194,7 @@ fn update(cluster: &Cluster, resource: &ApiResource, namespace: &str, name: &str
 fn log(cluster: &Cluster, pod: &str, container: &str, is_previous: bool) -> Result<Answer, Error> {
     let mut path = format!("{pod}/log?{LOG_TAIL}&timestamps=true&previous={is_previous}&container=");
     escape_into(&mut path, container);
-    let response = cluster.client.send_ok(&Request::get(&path, "*/*"))?;
+    let response = cluster.ask(&pod, |client| client.send_ok(&Request::get(&path, "*/*"))).needed()?;
     Ok(Answer::Lines(String::from_utf8_lossy(&response.body).lines().map(String::from).collect()))
 }
 

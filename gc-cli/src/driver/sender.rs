@@ -11,17 +11,21 @@ use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 
-/// How often a DELETE is sent if the server answers 429. kubectl does the same.
+/// How often a write is sent if the server answers 429. kubectl does the same.
 const ATTEMPTS_MAX: usize = 10;
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 const ACCEPT_WHOLE: &str = "application/json";
 const ACCEPT_METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json";
 
+#[derive(Clone)]
 pub(crate) struct Sender {
     /// The form in which the server returns the stored object.
     accept: &'static str,
     writer: Writer,
+    /// Does not wait while the server has too many requests.
+    urgent_writer: Writer,
+    is_urgent: bool,
     is_dry_run: bool,
 }
 
@@ -37,7 +41,14 @@ pub(crate) struct DeleteOptions<'a> {
 
 impl Sender {
     pub(super) fn for_dry_runs(cluster: &Cluster) -> Sender {
-        Sender { writer: Writer::new(cluster.client.clone()), is_dry_run: true, accept: ACCEPT_WHOLE }
+        let client = cluster.lend_client();
+        Sender {
+            accept: ACCEPT_WHOLE,
+            writer: Writer::new(client.clone()),
+            urgent_writer: Writer::new(client.urgent()),
+            is_urgent: false,
+            is_dry_run: true,
+        }
     }
 
     pub(super) fn for_writes(cluster: &Cluster) -> Sender {
@@ -46,7 +57,12 @@ impl Sender {
 
     /// The same sender, but the server may return only the metadata of the stored object.
     pub(crate) fn with_metadata_replies(&self) -> Sender {
-        Sender { writer: self.writer.clone(), is_dry_run: self.is_dry_run, accept: ACCEPT_METADATA }
+        Sender { accept: ACCEPT_METADATA, ..self.clone() }
+    }
+
+    /// The same sender, but its first attempt goes before all requests that wait. This is for retaining a disk.
+    pub(crate) fn urgent(&self) -> Sender {
+        Sender { is_urgent: true, ..self.clone() }
     }
 
     pub(crate) fn is_dry_run(&self) -> bool {
@@ -97,16 +113,7 @@ impl Sender {
             body["dryRun"] = json!(["All"]);
             path += "?dryRun=All";
         }
-        let (body, mut attempts) = (body.to_string(), 1);
-        loop {
-            match self.writer.send_ok(&Request::json(Method::DELETE, &path, body.as_bytes())) {
-                Err(Error::Status(status)) if status.code == 429 && attempts < ATTEMPTS_MAX => {
-                    thread::sleep(status.retry_after.unwrap_or(Duration::from_secs(1)).min(PAUSE_MAX));
-                    attempts += 1;
-                }
-                sent => return sent.map(drop),
-            }
-        }
+        self.send(Request::json(Method::DELETE, &path, body.to_string().as_bytes())).map(drop)
     }
 
     fn patch_at(&self, path: &str, patch: &Value) -> Result<Value, Error> {
@@ -121,9 +128,20 @@ impl Sender {
         format!("{path}?fieldManager={manager}{}", if self.is_dry_run { "&dryRun=All" } else { "" })
     }
 
+    /// The server has not carried out a write that it refuses with 429, and the preconditions hold for each attempt.
     fn send(&self, request: Request<'_>) -> Result<Value, Error> {
         let request = Request { accept: self.accept, ..request };
-        Ok(serde_json::from_slice(&self.writer.send_ok(&request)?.body).unwrap_or_default())
+        let mut attempts = 1;
+        loop {
+            let writer = if self.is_urgent && attempts == 1 { &self.urgent_writer } else { &self.writer };
+            match writer.send_ok(&request) {
+                Err(Error::Status(status)) if status.code == 429 && attempts < ATTEMPTS_MAX => {
+                    thread::sleep(status.retry_after.unwrap_or(Duration::from_secs(1)).min(PAUSE_MAX));
+                    attempts += 1;
+                }
+                sent => return Ok(serde_json::from_slice(&sent?.body).unwrap_or_default()),
+            }
+        }
     }
 }
 

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use gc_api::{ObjectExt, Reference, Target, escape_into};
+use gc_api::{ObjectExt, Reference, Target};
 use gc_assess::{Answer, Facts, Question};
+use gc_client::ListQuery;
 use gc_client::{ApiResource, Error};
 use gc_graph::{Uid, group_of};
 use serde_json::{Value, json};
@@ -93,18 +94,18 @@ fn objects_of_kind(cluster: &mut ClusterView, kind: &str, group: &str) -> Answer
     let Some(resource) = resource_of(cluster, kind, group) else { return Ok(Vec::new()) };
     let source = cluster.inventory.add_resource(&resource).ok_or("there are too many resources")?;
     let mut objects = Vec::new();
-    let listed = cluster.client.clone().list(&resource, "", &mut |meta| {
-        cluster.inventory.observe(source, &meta);
+    let (cluster, inventory) = cluster.split();
+    let listed = cluster.scan(&resource, "", |meta| {
+        inventory.observe(source, &meta);
         objects.push(json!({"metadata": {"name": meta.name, "uid": meta.uid}}));
     });
-    listed.map(|()| objects).map_err(|error| error.to_string())
+    listed.needed().map(|()| objects).map_err(|error| error.to_string())
 }
 
 fn pods_on_node(cluster: &mut ClusterView, node: &str) -> Answer {
     let Some(resource) = cluster.built_in("", "pods").cloned() else { return Ok(Vec::new()) };
-    let mut path = resource.path("", "") + "?fieldSelector=";
-    escape_into(&mut path, &format!("spec.nodeName={node}"));
-    let pods = cluster.list_objects(&path);
+    let query = ListQuery { fields: &format!("spec.nodeName={node}"), ..ListQuery::default() };
+    let pods = cluster.list_whole(&resource, query).needed();
     observed(cluster, &resource, pods)
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
+use gc_client::ListQuery;
 use gc_graph::Uid;
 
 use crate::cluster::ClusterView;
@@ -25,8 +26,8 @@ pub(super) fn find(cluster: &ClusterView, deleted: &[Uid]) -> Vec<(Uid, Uid)> {
     let homes: BTreeSet<&str> = accounts.keys().map(|(namespace, _)| *namespace).collect();
     let staying = nodes("Secret").filter(|it| homes.contains(it.namespace()) && !deleted.contains(&it.uid()));
     for namespace in staying.map(|it| it.namespace()).collect::<BTreeSet<_>>() {
-        let path = format!("{}?fieldSelector=type%3D{TOKEN_TYPE}", secrets.path(namespace, ""));
-        let tokens = cluster.noting(secrets, cluster.list_objects(&path)).unwrap_or_default();
+        let query = ListQuery { namespace, fields: &format!("type={TOKEN_TYPE}"), ..ListQuery::default() };
+        let tokens = cluster.list_whole(secrets, query).optional().unwrap_or_default();
         for secret in tokens.iter().filter(|it| it["type"] == TOKEN_TYPE) {
             let name = secret.annotation("kubernetes.io/service-account.name");
             let account = name.and_then(|name| accounts.get(&(namespace, name)));

@@ -33,7 +33,7 @@ impl Reads {
         let unread = targets.iter().filter(|target| !known.contains_key(&path(target)));
         let unread = BTreeMap::from_iter(unread.map(|target| (path(target), target.clone())));
         let unread = Vec::from_iter(unread.into_values());
-        let reads = read_objects(&cluster.client, &unread, |_, object| Some(object));
+        let reads = read_objects(cluster, &unread, |_, object| Some(object));
         known.extend(unread.iter().map(path).zip(reads));
         targets.iter().filter_map(|target| known.get(&path(target)).cloned()).collect()
     }
@@ -57,13 +57,15 @@ fn path(Target { resource, namespace, name }: &Target) -> String {
 
 fn list_volumes(cluster: &Cluster, resource: &ApiResource) -> Result<Vec<Value>, Error> {
     let mut volumes = Vec::new();
-    cluster.client.list_objects(resource, "", &mut |mut volume| {
-        // These fields are most of a volume, and say nothing about its data. The managers show the time of a rescue.
-        volume.pointer_mut("/status").map(Value::take);
-        if Volume::new(&volume).retained_from().is_none() {
-            volume.pointer_mut("/metadata/managedFields").map(Value::take);
-        }
-        volumes.push(volume);
-    })?;
+    cluster
+        .list_each(resource, "", |mut volume| {
+            // These fields are most of a volume, and say nothing about its data. The managers show the time of a rescue.
+            volume.pointer_mut("/status").map(Value::take);
+            if Volume::new(&volume).retained_from().is_none() {
+                volume.pointer_mut("/metadata/managedFields").map(Value::take);
+            }
+            volumes.push(volume);
+        })
+        .needed()?;
     Ok(volumes)
 }

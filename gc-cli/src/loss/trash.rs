@@ -67,7 +67,7 @@ pub(super) fn outlook(
 
 fn has_policy(cluster: &Cluster) -> bool {
     let bindings = cluster.built_in("admissionregistration.k8s.io", "validatingadmissionpolicybindings");
-    bindings.is_some_and(|bindings| cluster.client.read(bindings, "", POLICY_NAME).is_ok())
+    bindings.is_some_and(|bindings| cluster.get_metadata(bindings, "", POLICY_NAME).for_advice().is_some())
 }
 
 /// Why the mark of a volume promises nothing.

@@ -12,7 +12,7 @@ use gc_threads::lock;
 use gc_undo::cause::{Clues, JournalClues};
 use gc_why_client::{self as live, read_owner};
 
-use crate::cluster::{Cluster, send_in_parallel};
+use crate::cluster::{Cluster, map_in_parallel};
 
 /// Reads the owners that the clues lack, each once.
 pub(crate) fn read_owners(cluster: &Cluster, all: &mut [Clues]) {
@@ -21,7 +21,7 @@ pub(crate) fn read_owners(cluster: &Cluster, all: &mut [Clues]) {
     wanted.sort_unstable();
     wanted.dedup();
     let states = Mutex::new(BTreeMap::new());
-    send_in_parallel(wanted, |id| {
+    map_in_parallel(wanted, |id| {
         let state = state_of(cluster, &id);
         lock(&states).insert(id, state);
     });
@@ -41,7 +41,7 @@ fn state_of(cluster: &Cluster, owner: &ObjectId) -> OwnerState {
         controller: None,
         block_owner_deletion: None,
     };
-    let lost = match read_owner(&cluster.client, &cluster.kinds, &reference, &owner.namespace) {
+    let lost = match read_owner(cluster.lend_client(), &cluster.kinds, &reference, &owner.namespace) {
         live::OwnerState::Absent(_) => OwnerState::Missing,
         live::OwnerState::Replaced => OwnerState::Replaced,
         state if matches!(state.class(), Some(Class::Solid | Class::Orphaned)) => return OwnerState::Exists,
@@ -54,13 +54,8 @@ fn state_of(cluster: &Cluster, owner: &ObjectId) -> OwnerState {
 /// The namespace that has the owner. If the list fails, the owner is still lost for the garbage collector.
 fn other_namespace(cluster: &Cluster, resource: &ApiResource, owner: &ObjectId) -> Option<String> {
     let query = ListQuery { name: &owner.name, is_metadata_enough: true, ..ListQuery::default() };
-    let mut namespace = None;
-    let listed = cluster.client.list_selected(resource, query, &mut |object| {
-        if object.uid() == owner.uid {
-            namespace = Some(object.namespace().to_owned());
-        }
-    });
-    listed.ok().and(namespace)
+    let namesakes = cluster.list_whole(resource, query).for_advice()?;
+    Some(namesakes.iter().find(|object| object.uid() == owner.uid)?.namespace().into())
 }
 
 /// The clues in the journal's whole entry for one object.

@@ -71,7 +71,7 @@ impl Disks {
             return Disks { items: Vec::new(), count: 0 };
         }
         // Each line says so if the volumes cannot be listed.
-        let objects = cluster.list_volumes(|_| true).ok();
+        let objects = cluster.list_volumes(|_| true).for_advice();
         let live: Vec<Volume<'_>> = objects.iter().flatten().map(Volume::new).collect();
         let noted = stakes.compare(objects.is_some().then_some(&live), whole_namespace);
         let by_uid: BTreeMap<Uid, &Volume<'_>> = live.iter().map(|it| (Uid::new(it.uid), it)).collect();

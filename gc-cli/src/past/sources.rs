@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::trash::{Trash, Window};
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
+use crate::cluster::is_metrics;
 use crate::cluster::{Cluster, both};
 use crate::output::failure::{Failure, Kind};
 use crate::output::style::Style;
@@ -28,7 +29,7 @@ pub(crate) fn open(cluster: &Cluster) -> Result<Past, Failure> {
 fn stored_resources(cluster: &Cluster) -> Vec<ApiResource> {
     let mut resources = resources(cluster);
     // Deleted objects expire, so an error must not end the search.
-    cluster.noting(&"the stored versions of custom resources", cluster.use_stored_versions(&mut resources));
+    cluster.use_stored_versions(&mut resources).optional();
     resources
 }
 
@@ -36,7 +37,7 @@ fn stored_resources(cluster: &Cluster) -> Vec<ApiResource> {
 fn open_with(cluster: &Cluster, resources: Vec<ApiResource>) -> Result<Past, Failure> {
     let progress = cluster.progress.clone();
     let show = move |done, total| progress.show(|| format!("Read the past of {done} of {total} resources"));
-    Past::open(&cluster.client, resources, &cluster.namespace, show).map_err(|error| match error {
+    Past::open(cluster.lend_client(), resources, &cluster.namespace, show).map_err(|error| match error {
         Error::Status(status) if status.code == 403 => Failure::new(format!(
             "you may not list anything in the namespace {}",
             cluster.namespace
@@ -96,7 +97,7 @@ impl Sources {
         let mut answer = self.server.answer(&read.query, known);
         if !matches!(&read.query, Query::Deleted(scope) if !scope.kinds.is_empty()) {
             // The resources of these API versions are unknown.
-            let failed = cluster.discovery.failed.iter().cloned();
+            let failed = cluster.discovery.failed.iter().filter(|(version, _)| !is_metrics(version)).cloned();
             answer.found.gaps.extend(failed.map(|(version, cause)| (version, Gap::Failed(cause))));
         }
         Some(answer)

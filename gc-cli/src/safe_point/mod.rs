@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 
 pub(crate) use self::take::take;
 use super::volumes::name_claims;
+use crate::cluster::Read;
 use crate::cluster::{Cluster, Lookup, map_in_parallel};
 use crate::output::failure::Failure;
 use crate::output::style::Style;
@@ -102,7 +103,7 @@ pub(crate) fn choose_classes(cluster: &Cluster, disks: &mut [Disk]) -> Result<()
 
 /// Fails for a passing cause, or a disk would go without the snapshot that it can have.
 pub(crate) fn list_classes(cluster: &Cluster) -> Result<Vec<Value>, Failure> {
-    match list(cluster, "volumesnapshotclasses", "") {
+    match list(cluster, "volumesnapshotclasses", "").needed() {
         Err(Error::Status(status)) if matches!(status.code, 403 | 404) => Ok(Vec::new()),
         listed => listed.map_err(|error| {
             Failure::new("cannot list volumesnapshotclasses").because(error).hint("run the command again")
@@ -134,7 +135,8 @@ pub(crate) fn list_snapshots<'a>(cluster: &Cluster, namespaces: impl Iterator<It
     let mut listed = Listed { objects: Vec::new(), has_failed: false };
     let snapshots = namespaces.map(|namespace| ("volumesnapshots", namespace));
     let places = Vec::from_iter(snapshots.chain([("volumesnapshotcontents", "")]));
-    let lists = map_in_parallel(places.clone(), |(resource, namespace)| list(cluster, resource, namespace));
+    let lists =
+        map_in_parallel(places.clone(), |(resource, namespace)| list(cluster, resource, namespace).needed());
     for ((resource, _), result) in places.into_iter().zip(lists) {
         match result {
             Ok(objects) => listed.objects.extend(objects),
@@ -150,17 +152,18 @@ pub(crate) fn list_snapshots<'a>(cluster: &Cluster, namespaces: impl Iterator<It
 
 /// Events only add the cause to what the claims show, so a failed list is no error.
 pub(crate) fn events_in(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Vec<Value> {
-    cluster.list_in("", "events", namespaces).unwrap_or_default()
+    cluster.list_in("", "events", namespaces).for_advice().unwrap_or_default()
 }
 
-pub(crate) fn list(cluster: &Cluster, resource: &str, namespace: &str) -> Result<Vec<Value>, Error> {
-    let mut objects = Vec::new();
+pub(crate) fn list<'c>(cluster: &'c Cluster, resource: &str, namespace: &str) -> Read<'c, Vec<Value>> {
     if let Some(resource) = cluster.built_in(GROUP, resource) {
-        cluster.client.list_objects(resource, namespace, &mut |object| objects.push(object))?;
-    } else if let Some((version, cause)) =
-        cluster.discovery.failed.iter().find(|(version, _)| gc_graph::group_of(version) == GROUP)
-    {
-        return Err(Error::Decode { request: format!("the discovery of {version}"), cause: cause.clone() });
+        return cluster.list_whole(resource, namespace);
     }
-    Ok(objects)
+    let failed = cluster.discovery.failed.iter().find(|(version, _)| gc_graph::group_of(version) == GROUP);
+    cluster.ask(&resource, |_| match failed {
+        Some((version, cause)) => {
+            Err(Error::Decode { request: format!("the discovery of {version}"), cause: cause.clone() })
+        }
+        None => Ok(Vec::new()),
+    })
 }

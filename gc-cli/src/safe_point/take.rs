@@ -9,7 +9,7 @@ use gc_restore::{RequestError, SnapshotAttempt, SnapshotStep};
 use serde_json::Value;
 
 use super::{Disk, State, list};
-use crate::cluster::{Cluster, SharedReads, send_urgently};
+use crate::cluster::{Cluster, SharedReads, map_in_parallel};
 use crate::driver::Sender;
 use crate::volumes::patch_volume;
 
@@ -37,7 +37,7 @@ pub(crate) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeo
     loop {
         // A list has to be newer than the attempt's last POST, which was in an earlier round.
         let lists = SharedReads::new();
-        send_urgently(pending.iter_mut().collect(), |(disk, attempt)| {
+        map_in_parallel(pending.iter_mut().collect(), |(disk, attempt)| {
             disk.state = round(cluster, sender, attempt, &lists, started);
             disk.snapshot = attempt.snapshot().cloned();
         });
@@ -64,9 +64,10 @@ fn round(
             SnapshotStep::Done(result) => return result.map_or_else(State::Unconfirmed, |()| State::Cut),
             SnapshotStep::Read(key) => cluster
                 .locate(&key.reference())
-                .and_then(|it| cluster.client.read_object(&it.resource, &it.namespace, &it.name)),
+                .and_then(|it| cluster.get(&it.resource, &it.namespace, &it.name).needed()),
             SnapshotStep::List(key) => {
-                let listed = lists.get(&key.namespace, || list(cluster, "volumesnapshots", &key.namespace));
+                let listed =
+                    lists.get(&key.namespace, || list(cluster, "volumesnapshots", &key.namespace).needed());
                 Result::clone(&listed).map(Value::Array)
             }
             SnapshotStep::Create(key, body) => {

@@ -140,7 +140,7 @@ pub(crate) fn save(
     let (uids, mut targets) = locate(cluster, &(&wanted - &copied))?;
     use_stored_versions(cluster, &mut targets).map_err(not_saved)?;
     let read_after = server_version(cluster, &targets);
-    let reads = read_objects(&cluster.client, &targets, |index, object| {
+    let reads = read_objects(cluster, &targets, |index, object| {
         if object.graph_uid() != uids[index] {
             None
         } else if deleted.contains(&uids[index]) {
@@ -182,7 +182,7 @@ fn use_stored_versions(cluster: &Cluster, targets: &mut [Target]) -> Result<(), 
     let listed: BTreeMap<String, &ApiResource> =
         targets.iter().map(|target| (target.resource.to_string(), &*target.resource)).collect();
     let mut resources = Vec::from_iter(listed.into_values().cloned());
-    cluster.use_stored_versions(&mut resources)?;
+    cluster.use_stored_versions(&mut resources).needed()?;
     let stored = BTreeMap::from_iter(resources.into_iter().map(|it| (it.to_string(), Arc::new(it))));
     for target in targets {
         if let Some(resource) = stored.get(&target.resource.to_string()) {

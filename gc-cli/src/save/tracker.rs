@@ -21,7 +21,7 @@ use serde_json::Value;
 
 use super::{cannot_write, document, name_of, sibling, write};
 use crate::cluster::objects::{read_metadata, read_objects};
-use crate::cluster::{Cluster, send_in_parallel};
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::output::failure::Failure;
 
 /// The shortest time between two reads while the command waits.
@@ -185,12 +185,13 @@ impl Tracker {
             places.entry(resource.path(namespace, "")).or_default().push((index, tracked));
         }
         let versions = Mutex::new(BTreeMap::new());
-        send_in_parallel(places.into_values().collect(), |group| {
+        map_in_parallel(places.into_values().collect(), |group| {
             let Some((_, Tracked { target, .. })) = group.first() else { return };
             let Some(from) = group.iter().filter_map(|(_, it)| it.read_after).min() else { return };
             let positions = BTreeMap::from_iter(group.iter().map(|(index, it)| (it.uid.to_string(), *index)));
             let place = Place::new(&target.resource, &target.namespace);
-            for object in last_intact(&cluster.client, place, from, positions.keys().cloned().collect()) {
+            for object in last_intact(cluster.lend_client(), place, from, positions.keys().cloned().collect())
+            {
                 let index = positions.get(object.uid());
                 lock(&versions).extend(index.map(|index| (*index, object)));
             }
@@ -260,7 +261,7 @@ fn read_changes(cluster: &Cluster, tracked: &[&Tracked]) -> Vec<Result<Seen, Err
     let targets = Vec::from_iter(tracked.iter().map(|it| it.target.clone()));
     let mut seen = Vec::new();
     let mut changed = Vec::new();
-    for (known, read) in tracked.iter().zip(read_metadata(&cluster.client, &targets)) {
+    for (known, read) in tracked.iter().zip(read_metadata(cluster, &targets)) {
         let intact = read.map(|meta| meta.filter(|it| Uid::new(&it.uid) == known.uid && !it.being_deleted));
         if matches!(&intact, Ok(Some(meta)) if meta.resource_version != known.resource_version) {
             changed.push(seen.len());
@@ -268,7 +269,7 @@ fn read_changes(cluster: &Cluster, tracked: &[&Tracked]) -> Vec<Result<Seen, Err
         seen.push(intact.map(|meta| if meta.is_some() { Seen::Unchanged } else { Seen::Deleted }));
     }
     let targets = Vec::from_iter(changed.iter().map(|position| targets[*position].clone()));
-    let reads = read_objects(&cluster.client, &targets, |index, object| {
+    let reads = read_objects(cluster, &targets, |index, object| {
         let is_intact = object.graph_uid() == tracked[changed[index]].uid && !is_being_deleted(&object);
         is_intact.then_some(object)
     });
@@ -282,7 +283,9 @@ fn read_changes(cluster: &Cluster, tracked: &[&Tracked]) -> Vec<Result<Seen, Err
 pub(super) fn server_version(cluster: &Cluster, targets: &[Target]) -> Option<u64> {
     let home = targets.iter().map(|target| &target.namespace).max()?;
     let home = if home.is_empty() { &cluster.namespace } else { home };
-    current_version(&cluster.client, &cluster.discovery.resources, home).ok().map(|(version, _)| version)
+    let read =
+        cluster.ask(&"the current version", |it| current_version(it, &cluster.discovery.resources, home));
+    read.for_advice().map(|(version, _)| version)
 }
 
 /// A hash of everything but the metadata and the status. `None` for an object that a controller derives from others.

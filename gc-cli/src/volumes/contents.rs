@@ -10,7 +10,7 @@ use gc_client::Error;
 use gc_threads::lock;
 use serde_json::Value;
 
-use crate::cluster::{Cluster, send_urgently};
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::driver::Sender;
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -29,7 +29,7 @@ pub(super) fn names(contents: &[Value], style: &Style) -> String {
 /// Replaces each content with the newest version that the server has shown.
 pub(super) fn retain(cluster: &Cluster, sender: &Sender, contents: &mut [Value], out: &mut Report<'_>) {
     let errors = Mutex::new(BTreeMap::new());
-    send_urgently(contents.iter_mut().collect(), |content| {
+    map_in_parallel(contents.iter_mut().collect(), |content| {
         if let Err(error) = retain_one(cluster, sender, content) {
             lock(&errors).insert(content.name().to_owned(), error);
         }
@@ -47,10 +47,8 @@ fn retain_one(cluster: &Cluster, sender: &Sender, content: &mut Value) -> Result
         if !Snapshot::new(content).goes_with_snapshot() {
             break;
         }
-        *content = match sender.patch(&target, &Snapshot::new(content).retain_patch()) {
-            Err(_) if attempt < ATTEMPTS_MAX => {
-                cluster.client.read_object(&target.resource, "", &target.name)?
-            }
+        *content = match sender.urgent().patch(&target, &Snapshot::new(content).retain_patch()) {
+            Err(_) if attempt < ATTEMPTS_MAX => cluster.get(&target.resource, "", &target.name).needed()?,
             patched => patched?,
         };
     }

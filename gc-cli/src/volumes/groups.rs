@@ -45,7 +45,5 @@ pub(super) fn name_risk(cluster: &Cluster, mut members: Vec<Value>, out: &mut Re
 /// The whole contents of all groups.
 fn list(cluster: &Cluster) -> Option<Vec<Value>> {
     let resource = cluster.built_in("groupsnapshot.storage.k8s.io", "volumegroupsnapshotcontents")?;
-    let mut groups = Vec::new();
-    cluster.client.list_objects(resource, "", &mut |group| groups.push(group)).ok()?;
-    Some(groups)
+    cluster.list_whole(resource, "").for_advice()
 }

@@ -30,7 +30,9 @@ use crate::output::style::Style;
 pub(crate) fn is_release_stopped(cluster: &Cluster, volume: &Volume<'_>) -> bool {
     let Some(resource) = cluster.built_in("", "persistentvolumes") else { return false };
     let probe = volume.release_probe().to_string();
-    let reply = cluster.client.check_status_patch(resource, "", volume.name, probe.as_bytes());
+    let reply = cluster
+        .ask(resource, |it| it.check_status_patch(resource, "", volume.name, probe.as_bytes()))
+        .needed();
     matches!(reply, Err(Error::Status(status)) if is_denied_by_trash(&status.message))
 }
 
@@ -38,11 +40,9 @@ pub(crate) fn is_release_stopped(cluster: &Cluster, volume: &Volume<'_>) -> bool
 pub(crate) fn disk_loss(cluster: &Cluster, volume: &Volume<'_>) -> Option<DiskLoss> {
     let wanted = volume.driver_object()?;
     let query = ListQuery { name: &wanted.name, is_metadata_enough: true, ..ListQuery::default() };
-    let mut objects = Vec::new();
-    let listed = cluster.kinds.resolve_in_group(&wanted.group, &wanted.kind).and_then(|resource| {
-        cluster.noting(resource, cluster.client.list_selected(resource, query, &mut |it| objects.push(it)))
-    });
-    wanted.loss(listed.map(|_| &objects[..]))
+    let resource = cluster.kinds.resolve_in_group(&wanted.group, &wanted.kind);
+    let objects = resource.and_then(|resource| cluster.list_whole(resource, query).optional());
+    wanted.loss(objects.as_deref())
 }
 
 /// The command that ends the rescue of these volumes. It asks before it destroys anything.
@@ -65,7 +65,7 @@ pub(crate) fn advise_restoring(cluster: &Cluster, claim: &Reference, out: &mut R
         is_nearby && volume.phase != Phase::Bound && volume.claim_uid().is_some() && !volume.is_terminating()
     };
     // A tenant may not list volumes, and is sent to an administrator anyway.
-    let left = cluster.list_volumes(is_left).unwrap_or_default();
+    let left = cluster.list_volumes(is_left).for_advice().unwrap_or_default();
     let own = Vec::from_iter(
         left.iter().filter(|it| Volume::new(it).claim.is_some_and(|old| old.name == claim.name)),
     );

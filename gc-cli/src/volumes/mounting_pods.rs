@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_restore::unmount::held_claims;
 use serde_json::Value;
 
-use crate::cluster::{Cluster, SharedReads, send_in_parallel};
+use crate::cluster::{Cluster, SharedReads, map_in_parallel};
 
 /// The pods of one namespace, by the names of their claims.
 type PodsByClaim = BTreeMap<String, Vec<Value>>;
@@ -28,7 +28,7 @@ impl<'a> MountingPods<'a> {
         names: impl Iterator<Item = &'n str>,
     ) -> MountingPods<'a> {
         let mounting_pods = MountingPods::new(cluster);
-        send_in_parallel(Vec::from_iter(BTreeSet::from_iter(names)), |name| {
+        map_in_parallel(Vec::from_iter(BTreeSet::from_iter(names)), |name| {
             mounting_pods.namespaces.get(name, || mounting_pods.list(name));
         });
         mounting_pods
@@ -43,11 +43,11 @@ impl<'a> MountingPods<'a> {
     fn list(&self, namespace: &str) -> Option<PodsByClaim> {
         let resource = self.cluster.built_in("", "pods")?;
         let mut pods = PodsByClaim::new();
-        let listed = self.cluster.client.list_objects(resource, namespace, &mut |pod| {
+        let listed = self.cluster.list_each(resource, namespace, |pod| {
             for claim in held_claims(&pod) {
                 pods.entry(claim).or_default().push(pod.clone());
             }
         });
-        self.cluster.noting(resource, listed).map(|()| pods)
+        listed.optional().map(|()| pods)
     }
 }

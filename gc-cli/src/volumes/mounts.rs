@@ -10,7 +10,7 @@ use gc_print::Command;
 use gc_restore::unmount::{Caution, Mounted, Namespace, Plan, Step, is_in_rollout, may_scale_to_zero};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, Lookup, SharedReads, map_in_parallel, send_urgently};
+use crate::cluster::{Cluster, Lookup, SharedReads, map_in_parallel};
 use crate::output::finding::{Finding, Topic};
 
 /// Reads each StatefulSet once, and lists the claims once.
@@ -30,18 +30,18 @@ impl<'a> LiveNamespace<'a> {
     fn read_sets_of(&self, claims: &[&Mounted]) {
         let pods = claims.iter().flat_map(|claim| claim.pods.iter().flatten());
         let sets = pods.filter_map(ObjectExt::controller).filter(|owner| owner["kind"] == "StatefulSet");
-        send_urgently(sets.collect(), |set| drop(self.stateful_set(set.text("name"))));
+        map_in_parallel(sets.collect(), |set| drop(self.stateful_set(set.text("name"))));
     }
 
     fn list_terminating_claims(&self) -> Option<Vec<String>> {
         let resource = self.cluster.built_in("", "persistentvolumeclaims")?;
         let mut names = Vec::new();
-        let listed = self.cluster.client.list(resource, self.name, &mut |claim| {
+        let listed = self.cluster.scan(resource, self.name, |claim| {
             if claim.being_deleted {
                 names.push(claim.name.to_owned());
             }
         });
-        listed.ok().map(|_| names)
+        listed.for_advice().map(|()| names)
     }
 }
 

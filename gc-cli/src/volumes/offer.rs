@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use super::{PatchError, contents, disk_loss, groups, name_claims_of, patch_volume};
 use crate::args::Confirmation;
-use crate::cluster::{Cluster, ClusterView, send_urgently};
+use crate::cluster::{Cluster, ClusterView, map_in_parallel};
 use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::{Failure, Kind};
 use crate::output::finding::{Finding, Topic};
@@ -207,7 +207,7 @@ impl Change for Retain {
     ) -> Result<(), Failure> {
         let errors = Mutex::new(BTreeMap::new());
         let server: &Cluster = cluster;
-        send_urgently(self.volumes.iter_mut().collect(), |object| {
+        map_in_parallel(self.volumes.iter_mut().collect(), |object| {
             let name = object.name().to_owned();
             let target = Target { resource: Arc::clone(&self.resource), namespace: String::new(), name };
             if let Err(error) = retain(server, sender, &target, object) {
@@ -266,7 +266,7 @@ pub(crate) fn retain(
         let patch = rescue::retain(object);
         *object = match patch_volume(sender, target, &patch) {
             Err(PatchError::Stale(_)) if attempts < ATTEMPTS_MAX => {
-                cluster.client.read_object(&target.resource, "", &target.name).map_err(PatchError::Failed)?
+                cluster.get(&target.resource, "", &target.name).needed().map_err(PatchError::Failed)?
             }
             patched => patched?,
         };

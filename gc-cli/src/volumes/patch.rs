@@ -31,7 +31,7 @@ pub(crate) enum PatchError {
 pub(crate) fn patch_volume(sender: &Sender, target: &Target, patch: &Value) -> Result<Value, PatchError> {
     let mut attempts = 1;
     loop {
-        let error = match sender.patch(target, patch) {
+        let error = match sender.urgent().patch(target, patch) {
             Ok(stored) if is_stored(patch, &stored) => return Ok(stored),
             Ok(_) => return Err(PatchError::NotStored),
             Err(error) => error,
@@ -40,7 +40,7 @@ pub(crate) fn patch_volume(sender: &Sender, target: &Target, patch: &Value) -> R
             Error::Status(status) if matches!(status.code, 404 | 409) => {
                 return Err(PatchError::Stale(error));
             }
-            Error::Status(status) if status.code == 429 || 500 <= status.code => status.retry_after,
+            Error::Status(status) if status.code >= 500 => status.retry_after,
             Error::Status(_) | Error::Invalid { .. } => return Err(PatchError::Failed(error)),
             _ => None,
         };

@@ -46,10 +46,9 @@ impl Wakeups {
         };
         let key = (object.namespace.clone(), name.to_owned());
         if !self.0.contains_key(&key) {
-            let uid = match cluster.client.read_object(sets, &key.0, name) {
-                Ok(set) if deletes_scaled_claims(&set) => set.uid().into(),
+            let uid = match cluster.find(sets, &key.0, name).needed() {
+                Ok(Some(set)) if deletes_scaled_claims(&set) => set.uid().into(),
                 Ok(_) => return,
-                Err(Error::Status(status)) if status.proves_absent(sets, name) => return,
                 Err(_) => Value::Null,
             };
             let target =
@@ -126,7 +125,7 @@ impl Wakeup {
 
     fn read(&self, cluster: &Cluster) -> Result<Value, String> {
         let Target { resource, namespace, name } = &self.target;
-        let set = cluster.client.read_object(resource, namespace, name).map_err(|error| error.to_string())?;
+        let set = cluster.get(resource, namespace, name).needed().map_err(|error| error.to_string())?;
         if set.uid() == self.uid { Ok(set) } else { Err("it was not part of the plan".into()) }
     }
 
@@ -144,7 +143,9 @@ impl Wakeup {
     fn created(&self, cluster: &Cluster) -> impl Iterator<Item = &String> {
         let pods = cluster.built_in("", "pods");
         self.pods.iter().filter(move |name| {
-            pods.is_some_and(|pods| cluster.client.read(pods, &self.target.namespace, name).is_ok())
+            pods.is_some_and(|pods| {
+                cluster.get_metadata(pods, &self.target.namespace, name).for_advice().is_some()
+            })
         })
     }
 

@@ -218,9 +218,16 @@ fn many_objects_are_saved_with_lists() {
         (0..1_200).map(|number| format!("cm/c{number} @shop owners=[cm/owner]\n")).collect();
     let lab = Lab::new(&format!("cm/owner @shop\n{dependents}"));
     assert!(lab.run("delete cm/owner --yes --save DIR").contains("Saved 1201 objects"));
-    // The number of lists depends on how long the deletion takes, so only the reads of single objects count.
+    // The number of later lists depends on how long the deletion takes.
     let reads = lab.front.with(|server| {
-        server.requests().filter(|it| it.method == Method::Get && it.target.contains("/configmaps/")).count()
+        let before =
+            server.requests().take_while(|it| it.method != Method::Delete || it.target.contains("dryRun"));
+        let lists = before.filter(|it| it.target.contains("/configmaps?")).count();
+        lists
+            + server
+                .requests()
+                .filter(|it| it.method == Method::Get && it.target.contains("/configmaps/"))
+                .count()
     });
     assert!(reads < 20, "{reads}");
 }

@@ -5,17 +5,45 @@ use std::io::Read;
 use gc_api::escape_into;
 use serde::Deserialize;
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 use crate::api::list::{FULL_PAGE_SIZE, PAGES_MAX, SILENCE_MAX, can_continue, is_cache_behind, page_path};
 use crate::http::ACCEPT_JSON;
 use crate::{ApiResource, Client, Error};
 
 #[derive(Deserialize)]
-struct Page {
+#[serde(bound = "Item: Deserialize<'de>")]
+struct Page<Item> {
     metadata: PageMeta,
     /// May be null, but must be present: other JSON is not an empty list.
     #[serde(deserialize_with = "Option::deserialize")]
-    items: Option<Vec<Value>>,
+    items: Option<Vec<Item>>,
+}
+
+/// Parses a page. An item that is nested too deeply is left out if `may_skip` is true for its namespace.
+fn parse_page(body: &[u8], may_skip: &mut dyn FnMut(&str) -> bool) -> serde_json::Result<Page<Value>> {
+    #[derive(Deserialize)]
+    struct Item {
+        metadata: Place,
+    }
+    #[derive(Deserialize)]
+    struct Place {
+        #[serde(default)]
+        namespace: String,
+    }
+    // Parsing the items one by one reads each twice.
+    if let Ok(page) = serde_json::from_slice(body) {
+        return Ok(page);
+    }
+    let Page::<&RawValue> { metadata, items } = serde_json::from_slice(body)?;
+    let mut objects = Vec::new();
+    for item in items.unwrap_or_default() {
+        match serde_json::from_str(item.get()) {
+            Err(_) if may_skip(&serde_json::from_str::<Item>(item.get())?.metadata.namespace) => {}
+            object => objects.push(object?),
+        }
+    }
+    Ok(Page { metadata, items: Some(objects) })
 }
 
 #[derive(Deserialize)]
@@ -44,6 +72,15 @@ pub struct ListQuery<'a> {
     pub version: Option<u64>,
     /// Whether the server may leave out everything but the metadata.
     pub is_metadata_enough: bool,
+    /// Whether the server may answer from its cache, however old that is. It then reads nothing from etcd.
+    pub may_be_stale: bool,
+}
+
+/// All objects of a namespace, or of the cluster if the name is empty.
+impl<'a, Name: AsRef<str> + ?Sized> From<&'a Name> for ListQuery<'a> {
+    fn from(namespace: &'a Name) -> ListQuery<'a> {
+        ListQuery { namespace: namespace.as_ref(), ..ListQuery::default() }
+    }
 }
 
 impl ListQuery<'_> {
@@ -54,9 +91,11 @@ impl ListQuery<'_> {
 
     /// The parameters that select the version, with a leading `&`, or nothing.
     pub(super) fn version_parameters(&self) -> String {
-        self.version
-            .map(|version| format!("&resourceVersion={version}&resourceVersionMatch=Exact"))
-            .unwrap_or_default()
+        match self.version {
+            Some(version) => format!("&resourceVersion={version}&resourceVersionMatch=Exact"),
+            None if self.may_be_stale => "&resourceVersion=0".into(),
+            None => String::new(),
+        }
     }
 
     /// The parameters that select the name, the labels and the fields, each with a leading `&`.
@@ -112,6 +151,22 @@ impl Client {
         query: ListQuery<'_>,
         sink: &mut dyn FnMut(Value),
     ) -> Result<Option<u64>, Error> {
+        self.list_parsable(resource, query, sink, &mut |_| false)
+    }
+
+    /// Like [`Client::list_selected`], but an object that cannot be parsed is left out if `may_skip` is true for its
+    /// namespace.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::list_selected`].
+    pub fn list_parsable(
+        &self,
+        resource: &ApiResource,
+        query: ListQuery<'_>,
+        sink: &mut dyn FnMut(Value),
+        may_skip: &mut dyn FnMut(&str) -> bool,
+    ) -> Result<Option<u64>, Error> {
         let path = resource.path(query.namespace, "");
         let selectors = query.selector_parameters();
         let accept = if query.is_metadata_enough { ACCEPT_METADATA_JSON } else { ACCEPT_JSON };
@@ -125,7 +180,7 @@ impl Client {
                 Err(error) if is_cache_behind(&error) => self.read_whole(&unpaged, accept)?,
                 body => body?,
             };
-            let page: Page = serde_json::from_slice(&body).map_err(|cause| invalid(cause.to_string()))?;
+            let page = parse_page(&body, may_skip).map_err(|cause| invalid(cause.to_string()))?;
             let version = page.metadata.version.and_then(|version| version.parse().ok());
             if query.version.is_some() && version != query.version {
                 if !query.name.is_empty() {

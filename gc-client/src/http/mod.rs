@@ -155,7 +155,8 @@ impl Client {
     /// - once if the server has just closed the connection.
     ///
     /// With a configuration from [`Config::load_like_kubectl`], it is retried as by kubectl: up to ten times, after a
-    /// closed connection or after a 429 or 5xx with a `Retry-After`.
+    /// closed connection or after a 429 or 5xx with a `Retry-After`. Without that header, a 429, 500, 502 or 503 is
+    /// retried twice.
     ///
     /// All other methods are refused with [`Error::Invalid`]: only a [`Writer`](crate::Writer) may change objects.
     ///

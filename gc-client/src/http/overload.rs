@@ -21,7 +21,7 @@ impl Client {
     }
 
     /// Returns a handle to the same client whose requests do not [wait for a seat](Client::wait_for_seat). It is for
-    /// the few requests on which all others depend. If one of them is rejected, the others make room.
+    /// the few requests on which all others depend. If one of them is rejected, the limit for the others falls.
     #[must_use]
     pub fn urgent(&self) -> Client {
         Client { is_urgent: true, ..self.clone() }

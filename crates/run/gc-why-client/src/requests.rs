@@ -27,17 +27,18 @@ pub fn get(client: &Client, resource: &ApiResource, namespace: &str, name: &str)
     }
 }
 
-/// Lists full objects, or only the metadata of Secrets. `labels` and `fields` are selectors, and may be empty.
+/// Lists full objects, or only the metadata of Secrets. `labels` and `fields` are selectors, and may be empty. `send`
+/// reads all pages.
 ///
 /// # Errors
 ///
-/// If the list cannot be read up to its last page.
+/// That of `send`.
 pub fn list(
-    client: &Client,
     resource: &ApiResource,
     namespace: &str,
     labels: &str,
     fields: &str,
+    send: impl FnOnce(ListQuery<'_>, &mut dyn FnMut(Value)) -> Result<(), Error>,
 ) -> Result<Answer, Error> {
     let is_secret = resource.kind == "Secret";
     let query =
@@ -45,7 +46,7 @@ pub fn list(
     let mut objects = Vec::new();
     // A list that starts again repeats objects.
     let mut seen = BTreeSet::new();
-    client.list_selected(resource, query, &mut |mut object| {
+    send(query, &mut |mut object| {
         // The server may send more than the metadata.
         if is_secret && let Some(fields) = object.as_object_mut() {
             fields.retain(|key, _| ["apiVersion", "kind", "metadata"].contains(&key.as_str()));

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use self::plan::{Edit, Plan, Planner};
 use crate::args::{Confirmation, Format, Objects};
-use crate::cluster::{Cluster, ClusterView, SMALL_REQUESTS_MAX, map_in_parallel};
+use crate::cluster::{Cluster, ClusterView, REQUESTS_MAX, map_in_parallel};
 use crate::diagnosis::{self, Cascade};
 use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::{Failure, Kind};
@@ -128,7 +128,7 @@ impl<'a> Change for Edits<'a> {
         let checked = Vec::from_iter(self.plans.iter().filter(|(target, _)| {
             rehearsal == Rehearsal::All || cluster.served_by(&target.resource) != Some(ServedBy::Aggregated)
         }));
-        for batch in checked.chunks(SMALL_REQUESTS_MAX) {
+        for batch in checked.chunks(REQUESTS_MAX) {
             let replies = map_in_parallel(batch.to_vec(), |(target, plan)| {
                 sender.patch_metadata(target, &plan.metadata)
             });
@@ -266,7 +266,7 @@ fn apply<'p>(
 ) -> Vec<&'p Plan> {
     let mut applied = Vec::new();
     let mut has_lost_answer = false;
-    for batch in plans.chunks(SMALL_REQUESTS_MAX) {
+    for batch in plans.chunks(REQUESTS_MAX) {
         let checks = check_again(cluster, planner, batch, out.style);
         let valid = batch.iter().zip(&checks).map(|(planned, check)| check.is_ok().then_some(planned));
         let replies = map_in_parallel(valid.collect(), |planned| {

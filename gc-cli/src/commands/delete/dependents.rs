@@ -52,7 +52,7 @@ impl Dependents {
         }
         let deadline = Instant::now() + limit.unwrap_or(WAIT_MAX).min(WAIT_MAX);
         loop {
-            waiting::remove_deleted(&cluster.client, &mut dependents);
+            waiting::remove_deleted(cluster, &mut dependents);
             if dependents.is_empty() {
                 return Ok(Vec::new());
             } else if deadline <= Instant::now() {

@@ -98,7 +98,7 @@ impl<'a> Registrations<'a> {
         let mut found = Vec::new();
         let resources = RESOURCES.iter().filter_map(|(group, resource)| cluster.built_in(group, resource));
         for resource in resources.filter(|_| !self.services.is_empty()).cloned().map(Arc::new) {
-            let listed = cluster.client.list_objects(&resource, "", &mut |whole| {
+            let listed = cluster.list_each(&resource, "", |whole| {
                 let target = Target {
                     resource: Arc::clone(&resource),
                     namespace: String::new(),
@@ -106,7 +106,7 @@ impl<'a> Registrations<'a> {
                 };
                 found.push((Object { uid: whole.graph_uid(), target }, whole));
             });
-            match listed {
+            match listed.needed() {
                 Err(Error::Status(status)) if status.code == 403 => {}
                 listed => sweep.error = sweep.error.take().or(listed.err()),
             }
@@ -121,13 +121,13 @@ impl<'a> Registrations<'a> {
         else {
             return false;
         };
-        match cluster.client.read(resource, &service.0, &service.1) {
-            Err(Error::Status(status)) => status.proves_absent(resource, &service.1),
-            Err(_) => false,
+        match cluster.find_metadata(resource, &service.0, &service.1).for_advice() {
+            Some(None) => true,
+            None => false,
             // A workload with the name of an old one is a new installation.
-            Ok(meta) => {
+            Some(Some(meta)) => {
                 meta.being_deleted
-                    || (!workloads.is_empty() && waiting::all_names_are_free(&cluster.client, workloads))
+                    || (!workloads.is_empty() && waiting::all_names_are_free(cluster, workloads))
             }
         }
     }

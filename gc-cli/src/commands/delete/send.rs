@@ -8,7 +8,7 @@ use gc_graph::Uid;
 use gc_threads::lock;
 
 use super::object::Object;
-use crate::cluster::{Cluster, send_in_parallel};
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::driver::{DeleteOptions, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -25,7 +25,7 @@ pub(super) fn send(
 ) -> Result<(), Failure> {
     let (failure, replaced) = (Mutex::new(None), Mutex::new(Vec::new()));
     let (is_dry_run, tolerated) = (sender.is_dry_run(), Mutex::new(Vec::new()));
-    send_in_parallel(batch.iter().collect(), |(object, options)| {
+    map_in_parallel(batch.iter().collect(), |(object, options)| {
         if lock(&failure).is_some() {
             return;
         }
@@ -35,9 +35,11 @@ pub(super) fn send(
             // The object or its definition is gone. Nothing relies on this answer: the next stage lists again.
             Err(Error::Status(status)) if status.code == 404 => return,
             Err(Error::Status(status)) if status.code == 409 => {
-                match cluster.client.read(resource, namespace, name) {
-                    Ok(meta) if Uid::new(&meta.uid) != object.uid => return lock(&replaced).push(object),
-                    Err(Error::Status(status)) if status.proves_absent(resource, name) => return,
+                match cluster.find_metadata(resource, namespace, name).needed() {
+                    Ok(Some(meta)) if Uid::new(&meta.uid) != object.uid => {
+                        return lock(&replaced).push(object);
+                    }
+                    Ok(None) => return,
                     _ => Error::Status(status),
                 }
             }

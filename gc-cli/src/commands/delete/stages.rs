@@ -378,7 +378,7 @@ impl<'a> Execution<'a> {
         let (mut told, mut told_at) = (0, Instant::now());
         loop {
             let before = objects.len();
-            let error = waiting::remove_gone(&cluster.client, &mut objects);
+            let error = waiting::remove_gone(cluster, &mut objects);
             let Some(first) = objects.first() else { return Ok(None) };
             if objects.len() < before {
                 progressed = Instant::now();

@@ -30,8 +30,10 @@ impl Start {
         let nodes = predicted.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
         let namespaces: BTreeSet<String> =
             nodes.map(|node| node.namespace().to_owned()).filter(|it| !it.is_empty()).collect();
+        let home = namespaces.first()?;
+        let resources = past::resources(cluster);
         let (version, _) =
-            current_version(&cluster.client, &past::resources(cluster), namespaces.first()?).ok()?;
+            cluster.ask(&"the current version", |it| current_version(it, &resources, home)).for_advice()?;
         Some(Start { version, namespaces, predicted })
     }
 

@@ -44,12 +44,12 @@ pub(super) fn outlast_pods(
     let (start, mut pods) = (Instant::now(), registrations.pods.clone());
     let is_terminating = |Object { target, .. }: &Object| {
         cluster
-            .client
-            .read(&target.resource, &target.namespace, &target.name)
-            .is_ok_and(|meta| meta.being_deleted)
+            .get_metadata(&target.resource, &target.namespace, &target.name)
+            .for_advice()
+            .is_some_and(|meta| meta.being_deleted)
     };
     while registrations.can_return() {
-        waiting::remove_gone(&cluster.client, &mut pods);
+        waiting::remove_gone(cluster, &mut pods);
         let Some(first) = pods.first() else { return };
         let patience = if pods.iter().any(is_terminating) { PODS_WAIT_MAX } else { COLLECTOR_WAIT_MAX };
         if limit.unwrap_or(patience).min(patience) <= start.elapsed() {
@@ -94,8 +94,9 @@ pub(super) fn check_registrations(
 /// Warns about the `selected` objects that somebody has created again, for example from Git.
 pub(super) fn warn_about_returned(cluster: &Cluster, selected: &[Object], out: &mut Report<'_>) {
     let targets: Vec<Target> = selected.iter().map(|object| object.target.clone()).collect();
-    let uids = read_metadata(&cluster.client, &targets).into_iter();
-    let uids = uids.map(|read| read.ok().flatten().map(|meta| Uid::new(&meta.uid)));
+    let reads = targets.iter().zip(read_metadata(cluster, &targets));
+    let uids = reads
+        .map(|(target, read)| Some(Uid::new(&cluster.ask(&target.resource, |_| read).for_advice()??.uid)));
     let is_new = |(object, uid): &(&Object, _)| matches!(uid, Some(uid) if *uid != object.uid);
     let returned: Vec<&Object> = selected.iter().zip(uids).filter(is_new).map(|(object, _)| object).collect();
     if let Some(first) = returned.first() {

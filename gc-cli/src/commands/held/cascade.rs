@@ -13,9 +13,9 @@ pub(super) fn read(cluster: &mut ClusterView, selected: &[HeldCascade]) {
 /// Says so if `namespace` is gone or being deleted. No hold keeps its objects then.
 pub(super) fn loss_of_namespace(cluster: &Cluster, namespace: &str) -> Option<String> {
     let namespaces = cluster.built_in("", "namespaces").filter(|_| !namespace.is_empty())?;
-    let state = match cluster.client.read(namespaces, "", namespace) {
-        Ok(meta) if meta.being_deleted => "is being deleted",
-        Err(gc_client::Error::Status(status)) if status.proves_absent(namespaces, namespace) => "is gone",
+    let state = match cluster.find_metadata(namespaces, "", namespace).for_advice()? {
+        Some(meta) if meta.being_deleted => "is being deleted",
+        None => "is gone",
         _ => return None,
     };
     Some(format!("the namespace {namespace} {state}, with all its objects"))

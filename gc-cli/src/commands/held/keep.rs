@@ -338,7 +338,7 @@ fn find_successors(
     for ((owner, target), read) in places.into_iter().zip(reads) {
         match read {
             Ok((meta, _)) => successors.extend([(owner, (target, Uid::new(&meta.uid)))]),
-            Err(gc_client::Error::Status(status)) if status.code == 404 => {}
+            Err(error) if cluster.proves_absent(&target.resource, &target.name, &error) => {}
             Err(error) => cluster.gaps.add_unlisted(target.resource.to_string(), &error),
         }
     }

@@ -1,7 +1,6 @@
 //! gc-daemon's Lease, which lists held deletions and takes requests for them.
 
 use gc_api::{ObjectExt, Target};
-use gc_client::Error;
 use gc_core::cascades::lease::{DEFAULT_NAME, DEFAULT_NAMESPACE, has_holds};
 use gc_core::cascades::{HeldCascade, HeldWithData};
 use serde_json::{Map, Value};
@@ -23,11 +22,7 @@ impl Lease {
         let Some(resource) = cluster.built_in("coordination.k8s.io", "leases") else { return Ok(None) };
         let target =
             Target { resource: resource.clone().into(), namespace: namespace.into(), name: name.into() };
-        match cluster.client.read_object(resource, namespace, name) {
-            Ok(object) => Ok(Some(Lease { target, object })),
-            Err(Error::Status(status)) if status.code == 404 => Ok(None),
-            Err(error) => Err(error.into()),
-        }
+        Ok(cluster.find(resource, namespace, name).needed()?.map(|object| Lease { target, object }))
     }
 
     /// The Leases of gc-daemon in `namespace`, or in all if that is empty. The most likely one comes first.

@@ -14,7 +14,7 @@ use gc_threads::lock;
 use serde_json::{Map, Value, json};
 
 use super::lease::Lease;
-use crate::cluster::{Cluster, ClusterView, send_in_parallel};
+use crate::cluster::{Cluster, ClusterView, map_in_parallel};
 use crate::driver::Sender;
 use crate::output::failure::Failure;
 use crate::output::text::{self, digest};
@@ -109,7 +109,7 @@ pub(super) fn edit_all(
     sender: &Sender,
 ) -> BTreeMap<Uid, Result<(), Failure>> {
     let (results, is_unreachable) = (Mutex::new(BTreeMap::new()), AtomicBool::new(false));
-    send_in_parallel(edits.iter().collect(), |(uid, edit)| {
+    map_in_parallel(edits.iter().collect(), |(uid, edit)| {
         if !is_unreachable.load(Ordering::Relaxed) {
             let result = send_edit(cluster, uid, edit, sender);
             is_unreachable.fetch_or(
@@ -123,7 +123,9 @@ pub(super) fn edit_all(
 }
 
 fn send_edit(cluster: &Cluster, uid: &Uid, edit: &Edit, sender: &Sender) -> Result<(), Failure> {
-    let read = |Target { resource, namespace, name }: &Target| cluster.client.read(resource, namespace, name);
+    let read = |Target { resource, namespace, name }: &Target| {
+        cluster.get_metadata(resource, namespace, name).needed()
+    };
     let changed = |it: &Target, what: &str| Failure::refused(format!("{} {what} in the meantime", shown(it)));
     for _ in 0..TRIES_MAX {
         let metadata = edit.patch(uid, &read(&edit.target)?).map_err(|stale| match stale {
@@ -134,7 +136,7 @@ fn send_edit(cluster: &Cluster, uid: &Uid, edit: &Edit, sender: &Sender) -> Resu
         for (owner, uid) in edit.owners.iter().filter_map(|(_, new)| new.as_ref()) {
             match read(owner) {
                 Ok(now) if Uid::new(&now.uid) == *uid && !now.being_deleted => {}
-                Err(error) if !matches!(&error, Error::Status(status) if status.code == 404) => {
+                Err(error) if !cluster.proves_absent(&owner.resource, &owner.name, &error) => {
                     return Err(error.into());
                 }
                 _ => return Err(changed(owner, "was deleted")),

@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use gc_client::Error;
 use gc_core::cascades::{CascadeCause, CascadeSize, HeldCascade};
 use gc_graph::Uid;
 use gc_inventory::Scope;
@@ -43,10 +42,10 @@ pub(super) fn find(cluster: &mut ClusterView, holds: &Holds, words: &[String]) -
 fn is_owner_deleted(cluster: &Cluster, hold: &HeldCascade) -> bool {
     let CascadeCause::Owner(owner) = &hold.cause else { return false };
     let Some(resource) = cluster.kinds.resolve(&owner.api_version, &owner.kind) else { return false };
-    match cluster.client.read(resource, &owner.namespace, &owner.name) {
-        Ok(meta) => Uid::new(&meta.uid) != owner.uid || meta.is_in_foreground_deletion(),
-        Err(error) => matches!(error, Error::Status(status) if status.proves_absent(resource, &owner.name)),
-    }
+    let read = cluster.find_metadata(resource, &owner.namespace, &owner.name).for_advice();
+    read.is_some_and(|it| {
+        it.is_none_or(|meta| Uid::new(&meta.uid) != owner.uid || meta.is_in_foreground_deletion())
+    })
 }
 
 /// Where the objects can be. `word` is `NAMESPACE/UID` or `TYPE/NAME`, and a namespace can be named like a type.

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_api::{ObjectExt, escape_into};
+use gc_api::ObjectExt;
+use gc_client::ListQuery;
 use gc_graph::Uid;
 use gc_uninstall::Index;
 use gc_why::{Facts, PROTECTION_LABEL, has_protection_label, is_protection_installed, protected_objects};
@@ -50,25 +51,19 @@ pub(super) fn exposed(cluster: &ClusterView, labelled: &[Uid], deleted: &BTreeSe
 fn labelled(cluster: &ClusterView, deleted: &BTreeSet<Uid>) -> Vec<Uid> {
     let inventory = &cluster.inventory;
     let nodes = deleted.iter().filter_map(|uid| inventory.graph().get(uid));
-    let lists = nodes.filter_map(|it| {
-        inventory.resource(it).map(|resource| (resource.path(it.namespace(), ""), resource))
+    let places = nodes.filter_map(|node| {
+        let resource = inventory.resource(node)?;
+        Some((resource.path(node.namespace(), ""), (resource, node.namespace())))
     });
-    let mut protected = Vec::new();
-    let lists = map_in_parallel(Vec::from_iter(BTreeMap::from_iter(lists)), |(mut path, resource)| {
-        path += "?labelSelector=";
-        escape_into(&mut path, PROTECTION_LABEL);
-        (resource, cluster.noting(resource, cluster.list_objects(&path)).unwrap_or_default())
-    });
-    for (resource, objects) in lists {
-        for mut object in objects {
-            let uid = object.graph_uid();
-            if deleted.contains(&uid) {
-                // The items of a list have no kind.
-                object["apiVersion"] = resource.api_version().into();
-                object["kind"] = resource.kind.as_str().into();
-                protected.extend(has_protection_label(&object).then_some(uid));
-            }
-        }
-    }
-    protected
+    let lists =
+        map_in_parallel(BTreeMap::from_iter(places).into_values().collect(), |(resource, namespace)| {
+            cluster
+                .list_whole(
+                    resource,
+                    ListQuery { namespace, labels: PROTECTION_LABEL, ..ListQuery::default() },
+                )
+                .optional()
+        });
+    let labelled = lists.iter().flatten().flatten().filter(|object| has_protection_label(object));
+    labelled.map(|object| object.graph_uid()).filter(|uid| deleted.contains(uid)).collect()
 }

@@ -51,21 +51,17 @@ fn conversions(cluster: &Cluster) -> BTreeMap<String, Service> {
     let fields = Fields::new([["spec", "conversion", "webhook", "clientConfig", "service"]]);
     let mut services = BTreeMap::new();
     let (Some(definitions), Ok(fields)) = (definitions, fields) else { return services };
-    let listed = cluster.client.list_fields(definitions, "", Some(&fields), &mut |definition| {
+    let listed = cluster.scan_fields(definitions, "", Some(&fields), |definition| {
         let service = definition.fields.first().and_then(|it| references::service(it.value()?));
         services.extend(service.map(|service| (definition.name.to_owned(), service)));
         ControlFlow::Continue(())
     });
-    cluster.noting(definitions, listed);
+    listed.optional();
     services
 }
 
 /// Lists full objects, and records a failure.
 fn list(cluster: &mut ClusterView, group: &str, resource: &str, namespace: &str) -> Vec<Value> {
-    let Some(resource) = cluster.built_in(group, resource).cloned() else { return Vec::new() };
-    let mut objects = Vec::new();
-    if let Err(error) = cluster.client.list_objects(&resource, namespace, &mut |it| objects.push(it)) {
-        cluster.gaps.add_unlisted(resource.to_string(), &error);
-    }
-    objects
+    let resource = cluster.built_in(group, resource);
+    resource.and_then(|resource| cluster.list_whole(resource, namespace).listed()).unwrap_or_default()
 }

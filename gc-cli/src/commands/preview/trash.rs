@@ -66,7 +66,7 @@ impl RunningTrash {
         let age = daemon.flag("trash-max-age")?.parse().ok()?;
         // Without the key, the entries cannot be read.
         let (namespace, name) = index.state.key_secret.split_once('/')?;
-        cluster.client.read(cluster.built_in("", "secrets")?, namespace, name).ok()?;
+        cluster.get_metadata(cluster.built_in("", "secrets")?, namespace, name).for_advice()?;
         Some(RunningTrash { pod, index, scratch_namespaces, age })
     }
 

@@ -20,14 +20,14 @@ pub(super) fn users(cluster: &ClusterView, deleted: &[Uid]) -> Vec<(Uid, Uid)> {
     if let (Some(pods), Ok(fields)) = (cluster.built_in("", "pods"), Fields::new([["spec", "volumes"]])) {
         let index = Index::new(&cluster.inventory);
         for namespace in namespaces {
-            let listed = cluster.client.list_fields(pods, namespace, Some(&fields), &mut |pod| {
+            let listed = cluster.scan_fields(pods, namespace, Some(&fields), |pod| {
                 let volumes = pod.fields.first().and_then(|it| it.value()).unwrap_or(&Value::Null);
                 let claims = references::claims(pod.name, volumes);
                 let claims = claims.filter_map(|name| index.find("PersistentVolumeClaim", namespace, &name));
                 users.extend(claims.map(|claim| (claim, Uid::new(pod.uid))));
                 ControlFlow::Continue(())
             });
-            cluster.noting(pods, listed);
+            listed.optional();
         }
     }
     let volumes = nodes.filter(|it| it.kind() == "PersistentVolume").map(|it| it.uid());

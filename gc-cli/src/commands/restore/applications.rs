@@ -82,7 +82,7 @@ impl Plan<'_> {
         let namespaces = BTreeSet::from_iter(claims.iter().map(|claim| claim.namespace.clone()));
         // The restore is complete without this advice, but one failed list must not hide that for other namespaces.
         let lists = map_in_parallel(Vec::from_iter(namespaces), |namespace| {
-            cluster.list_in("apps", "statefulsets", &[namespace].into()).unwrap_or_default()
+            cluster.list_in("apps", "statefulsets", &[namespace].into()).for_advice().unwrap_or_default()
         });
         let mut stopped = lists.concat();
         stopped.retain(|set| {

@@ -16,7 +16,7 @@ pub(super) fn list(cluster: &Cluster, resources: &BTreeSet<&str>) -> Vec<Referen
     let mut live = Vec::new();
     for resource in resources.iter().filter_map(|name| cluster.resource_named(name)) {
         // The plan says of a deployer that was not found that it is unknown, and keeps its volumes retained.
-        let _ = cluster.client.list(resource, "", &mut |meta| {
+        let listed = cluster.scan(resource, "", |meta| {
             live.push(Reference {
                 group: resource.group.clone(),
                 kind: resource.kind.clone(),
@@ -24,6 +24,7 @@ pub(super) fn list(cluster: &Cluster, resources: &BTreeSet<&str>) -> Vec<Referen
                 name: meta.name.into(),
             });
         });
+        listed.for_advice();
     }
     live
 }

@@ -20,9 +20,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// For `--from-snapshots`.
 pub(super) fn go_back(cluster: &Cluster, objects: &mut Vec<Value>) -> Result<(), Failure> {
-    let mut live = cluster.list_volumes(|_| true)?;
+    let mut live = cluster.list_volumes(|_| true).needed()?;
     for resource in ["volumesnapshotcontents", "volumesnapshots"] {
-        live.extend(list(cluster, resource, "")?);
+        live.extend(list(cluster, resource, "").needed()?);
     }
     from_snapshots(objects, &live).map_err(|cause| Failure::new(format!("--from-snapshots: {cause}")))
 }
@@ -33,9 +33,9 @@ pub(super) fn read(cluster: &Cluster, plan: &mut Plan<'_>) {
     if namespaces.is_empty() && plan.handovers.is_empty() {
         return;
     }
-    let claims = cluster.list_in("", "persistentvolumeclaims", &namespaces).map_err(request_error);
-    let volumes = cluster.list_volumes(|_| true).map_err(request_error);
-    let contents = list(cluster, "volumesnapshotcontents", "").map_err(request_error);
+    let claims = cluster.list_in("", "persistentvolumeclaims", &namespaces).needed().map_err(request_error);
+    let volumes = cluster.list_volumes(|_| true).needed().map_err(request_error);
+    let contents = list(cluster, "volumesnapshotcontents", "").needed().map_err(request_error);
     let is_any_pending = claims.iter().flatten().any(waits_for_source);
     let events = if is_any_pending { events_in(cluster, &namespaces) } else { Vec::new() };
     plan.restore.observe_storage(StorageRead { claims, volumes, contents, events });

@@ -11,7 +11,7 @@ use super::plan::Plan;
 use super::read::{read, request_error};
 use super::{disks, leftovers, print, safe_point, send};
 use crate::args::{DryRun, Format};
-use crate::cluster::{Cluster, ClusterView, send_urgently};
+use crate::cluster::{Cluster, ClusterView, map_in_parallel};
 use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
@@ -153,7 +153,7 @@ impl Plan<'_> {
                     std::thread::sleep(pause);
                     // If discovery fails, the restore goes on with the previous one.
                     if (needs_kind || LONG_PAUSE <= pause)
-                        && let Ok(discovery) = gc_client::discover(&cluster.client)
+                        && let Some(discovery) = cluster.ask(&"discovery", gc_client::discover).for_advice()
                     {
                         self.restore.set_resources(&discovery.resources, &discovery.failed);
                     }
@@ -240,12 +240,12 @@ impl Plan<'_> {
                 if is_saved { gc_restore::snapshots::handover_patch } else { gc_restore::unmarking };
             claims.push((target, patch_for));
         }
-        send_urgently(claims, |(target, patch_for)| {
+        map_in_parallel(claims, |(target, patch_for)| {
             let mut result = unmark(cluster, sender, &target, patch_for);
             for _ in 1..UNMARK_ATTEMPTS_MAX {
                 result = result.or_else(|_| unmark(cluster, sender, &target, patch_for));
             }
-            cluster.noting(resource, result);
+            cluster.ask(resource, |_| result).optional();
         });
     }
 
@@ -275,11 +275,8 @@ fn unmark(
     claim: &Target,
     patch_for: fn(&Value) -> Option<Value>,
 ) -> Result<(), gc_client::Error> {
-    let live = match cluster.client.read_object(&claim.resource, &claim.namespace, &claim.name) {
-        Err(gc_client::Error::Status(status)) if status.code == 404 => return Ok(()),
-        read => read?,
-    };
-    if let Some(patch) = patch_for(&live) {
+    let live = cluster.find(&claim.resource, &claim.namespace, &claim.name).needed()?;
+    if let Some(patch) = live.as_ref().and_then(patch_for) {
         sender.patch(claim, &patch)?;
     }
     Ok(())

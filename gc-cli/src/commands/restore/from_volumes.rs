@@ -20,7 +20,7 @@ pub(super) fn claims(cluster: &Cluster, words: &[String]) -> Result<Vec<Manifest
         let Some(name) = name.filter(|_| is_volume) else { return Ok(Vec::new()) };
         names.insert(name);
     }
-    let all = if names.is_empty() { Vec::new() } else { cluster.list_volumes(|_| true)? };
+    let all = if names.is_empty() { Vec::new() } else { cluster.list_volumes(|_| true).needed()? };
     let mut chosen = Vec::from_iter(all.iter().filter(|volume| names.contains(volume.name())));
     // A deleted volume that is still bound is a case for `undo`.
     chosen.retain(|volume| Volume::new(volume).phase != Phase::Bound || !volume.is_terminating());

@@ -115,7 +115,7 @@ fn claim_names(volumes: &[Value]) -> Vec<String> {
 }
 
 fn list_endangered_volumes(cluster: &Cluster, namespaces: &[String]) -> Result<Vec<Value>, Error> {
-    let exposed = cluster.list_volumes(|volume| leftovers::is_exposed(volume, namespaces))?;
+    let exposed = cluster.list_volumes(|volume| leftovers::is_exposed(volume, namespaces)).needed()?;
     let endangered = map_in_parallel(exposed, |volume| {
         read_claim(cluster, &Volume::new(&volume)).may_be_left_over().then_some(volume)
     });
@@ -125,11 +125,11 @@ fn list_endangered_volumes(cluster: &Cluster, namespaces: &[String]) -> Result<V
 fn read_claim(cluster: &Cluster, volume: &Volume<'_>) -> ClaimRead {
     let Some(claim) = volume.claim else { return ClaimRead::Absent };
     let Some(claims) = cluster.built_in("", "persistentvolumeclaims") else { return ClaimRead::Unknown };
-    match cluster.client.read(claims, claim.namespace, claim.name) {
-        Ok(metadata) if metadata.being_deleted => ClaimRead::Terminating,
-        Ok(_) => ClaimRead::Staying,
-        Err(Error::Status(status)) if status.code == 404 => ClaimRead::Absent,
-        Err(_) => ClaimRead::Unknown,
+    match cluster.find_metadata(claims, claim.namespace, claim.name).for_advice() {
+        Some(Some(metadata)) if metadata.being_deleted => ClaimRead::Terminating,
+        Some(Some(_)) => ClaimRead::Staying,
+        Some(None) => ClaimRead::Absent,
+        None => ClaimRead::Unknown,
     }
 }
 
@@ -164,10 +164,12 @@ fn check_claims(
 fn list_leftover_claims(cluster: &Cluster, namespace: &str) -> Result<Vec<String>, Error> {
     let mut claims = Vec::new();
     let Some(resource) = cluster.built_in("", "persistentvolumeclaims") else { return Ok(claims) };
-    cluster.client.list_objects(resource, namespace, &mut |json| {
-        if let Some(volume) = leftovers::volume_at_stake(&json) {
-            claims.push(format!("{} (volume {volume})", json.name()));
-        }
-    })?;
+    cluster
+        .list_each(resource, namespace, |json| {
+            if let Some(volume) = leftovers::volume_at_stake(&json) {
+                claims.push(format!("{} (volume {volume})", json.name()));
+            }
+        })
+        .needed()?;
     Ok(claims)
 }

@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::read::{read_each, request_error};
 use super::{deployers, status};
 use crate::cluster::objects::read_objects;
-use crate::cluster::{Cluster, map_in_parallel, send_in_parallel};
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::output::failure::Failure;
 use crate::safe_point::{Listed, list_classes, list_snapshots};
 use crate::volumes::MountingPods;
@@ -74,9 +74,11 @@ fn volumes(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Result<Vec<Value
     if namespaces.is_empty() {
         return Ok(Vec::new());
     }
-    cluster.list_volumes(|volume| {
-        Volume::new(volume).claim.is_some_and(|claim| namespaces.contains(claim.namespace))
-    })
+    cluster
+        .list_volumes(|volume| {
+            Volume::new(volume).claim.is_some_and(|claim| namespaces.contains(claim.namespace))
+        })
+        .needed()
 }
 
 /// The safeguards for disks depend on these lists. So only a user whose restore touches no volume can do without one.
@@ -105,7 +107,7 @@ fn list_applications(
     namespaces: &BTreeSet<String>,
     is_needed: bool,
 ) -> Result<Option<Vec<Value>>, Failure> {
-    match cluster.list_in(group, resource, namespaces) {
+    match cluster.list_in(group, resource, namespaces).needed() {
         Ok(objects) => Ok(Some(objects)),
         Err(Error::Status(status)) if status.code == 403 && !is_needed => Ok(None),
         Err(Error::Status(status)) if status.code == 403 => {
@@ -124,22 +126,20 @@ fn records(cluster: &Cluster, releases: BTreeSet<Release>) -> BTreeMap<Release, 
     let records = map_in_parallel(releases.into_iter().collect(), |release| {
         let resource = cluster.kinds.resolve("v1", &release.kind)?;
         let mut live = Vec::new();
-        let listed = cluster.client.list_objects(resource, &release.namespace, &mut |object| {
+        let listed = cluster.list_each(resource, &release.namespace, |object| {
             if object.helm_release() == Some(&release.name) {
                 live.push(object);
             }
         });
-        cluster.noting(resource, listed);
+        listed.optional();
         Some((release, live))
     });
     records.into_iter().flatten().collect()
 }
 
 fn roles(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Answer {
-    let list = |(resource, namespace): (&ApiResource, &str)| {
-        let mut objects = Vec::new();
-        cluster.client.list_objects(resource, namespace, &mut |object| objects.push(object)).map(|()| objects)
-    };
+    let list =
+        |(resource, namespace): (&ApiResource, &str)| cluster.list_whole(resource, namespace).optional();
     let names = ["roles", "rolebindings", "clusterroles", "clusterrolebindings"];
     let resources = names.iter().filter_map(|name| cluster.built_in("rbac.authorization.k8s.io", name));
     let everywhere = Vec::from_iter(resources.map(|resource| (resource, "")));
@@ -147,13 +147,13 @@ fn roles(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Answer {
     let mut is_complete = true;
     let mut in_namespaces = Vec::new();
     for ((resource, _), listed) in everywhere.iter().zip(map_in_parallel(everywhere.clone(), list)) {
-        is_complete &= listed.is_ok();
+        is_complete &= listed.is_some();
         match listed {
-            Ok(listed) => objects.extend(listed),
-            Err(_) if resource.namespaced => {
+            Some(listed) => objects.extend(listed),
+            None if resource.namespaced => {
                 in_namespaces.extend(namespaces.iter().map(|it| (*resource, &**it)));
             }
-            Err(_) => {}
+            None => {}
         }
     }
     objects.extend(map_in_parallel(in_namespaces, list).into_iter().flatten().flatten());
@@ -163,16 +163,14 @@ fn roles(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Answer {
 fn terminating(cluster: &Cluster, places: Vec<(ApiResource, String)>, are_roles_known: bool) -> Answer {
     let found = Mutex::new(BTreeMap::new());
     let unchecked = Mutex::new(BTreeSet::new());
-    send_in_parallel(places, |(resource, namespace)| {
-        match list_terminating(cluster, &resource, &namespace) {
-            Ok(objects) => {
-                for object in objects {
-                    lock(&found).insert(object.reference(), (resource.resource.clone(), object));
-                }
+    map_in_parallel(places, |(resource, namespace)| match list_terminating(cluster, &resource, &namespace) {
+        Ok(objects) => {
+            for object in objects {
+                lock(&found).insert(object.reference(), (resource.resource.clone(), object));
             }
-            Err(Error::Status(status)) if status.code == 404 || status.code == 403 && !are_roles_known => {}
-            Err(_) => _ = lock(&unchecked).insert(resource.to_string()),
         }
+        Err(Error::Status(status)) if status.code == 404 || status.code == 403 && !are_roles_known => {}
+        Err(_) => _ = lock(&unchecked).insert(resource.to_string()),
     });
     let objects = std::mem::take(&mut *lock(&found)).into_values().collect();
     Answer::Terminating { objects, unchecked: std::mem::take(&mut lock(&unchecked)) }
@@ -182,18 +180,16 @@ fn terminating(cluster: &Cluster, places: Vec<(ApiResource, String)>, are_roles_
 fn list_terminating(cluster: &Cluster, resource: &ApiResource, namespace: &str) -> Result<Vec<Value>, Error> {
     let shared = Arc::new(resource.clone());
     let mut targets = Vec::new();
-    cluster.client.list(resource, namespace, &mut |meta| {
-        if meta.being_deleted && meta.finalizers.iter().any(|finalizer| waits_for_controller(finalizer)) {
-            let resource = Arc::clone(&shared);
-            targets.push(Target { resource, namespace: meta.namespace.into(), name: meta.name.into() });
-        }
-    })?;
-    let mut objects = Vec::new();
-    for read in read_objects(&cluster.client, &targets, |_, object| Some(object)) {
-        match read {
-            Err(Error::Status(status)) if status.code == 404 => {}
-            read => objects.extend(read?),
-        }
-    }
-    Ok(objects)
+    cluster
+        .scan(resource, namespace, |meta| {
+            if meta.being_deleted && meta.finalizers.iter().any(|finalizer| waits_for_controller(finalizer)) {
+                let resource = Arc::clone(&shared);
+                targets.push(Target { resource, namespace: meta.namespace.into(), name: meta.name.into() });
+            }
+        })
+        .needed()?;
+    read_objects(cluster, &targets, |_, object| Some(object))
+        .into_iter()
+        .filter_map(Result::transpose)
+        .collect()
 }

@@ -25,7 +25,7 @@ pub(super) fn read(cluster: &Cluster, restore: &mut Restore, targets: &[Target])
 }
 
 pub(super) fn read_each(cluster: &Cluster, targets: &[Target]) -> Vec<Result<Option<Value>, RequestError>> {
-    let reads = read_objects(&cluster.client, targets, |_, object| Some(object));
+    let reads = read_objects(cluster, targets, |_, object| Some(object));
     reads.into_iter().map(|read| read.map_err(request_error)).collect()
 }
 

@@ -40,12 +40,12 @@ fn users_of(cluster: &Cluster, replaced: &[&Key]) -> Vec<Value> {
     for name in ["deployments", "statefulsets", "daemonsets"] {
         let Some(resource) = cluster.built_in("apps", name) else { continue };
         for namespace in &namespaces {
-            let listed = cluster.client.list_objects(resource, namespace, &mut |workload| {
+            let listed = cluster.list_each(resource, namespace, |workload| {
                 if replaced.iter().any(|key| uses(&workload, key)) {
                     users.push(workload);
                 }
             });
-            cluster.noting(resource, listed);
+            listed.optional();
         }
     }
     users

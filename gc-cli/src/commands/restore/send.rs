@@ -9,7 +9,7 @@ use gc_restore::{Method, Write};
 use gc_threads::lock;
 use serde_json::Value;
 
-use crate::cluster::{Cluster, send_in_parallel};
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::driver::Sender;
 use crate::volumes::patch_volume;
 
@@ -22,7 +22,7 @@ pub(super) fn send_all(
     let total = writes.len();
     let replies = Mutex::new(Vec::new());
     let sent = AtomicUsize::new(0);
-    send_in_parallel(writes, |write| {
+    map_in_parallel(writes, |write| {
         let reply = send(sender, &write);
         let follow_up =
             reply.as_ref().ok().filter(|_| !sender.is_dry_run()).and_then(|it| write.follow_up(it));

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use gc_api::Target;
-use gc_client::Request;
 use gc_restore::ForbiddenStatus;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::cluster::{Cluster, map_in_parallel};
 
@@ -25,7 +24,7 @@ fn forbidden_in_place(cluster: &Cluster, targets: Vec<Target>) -> Option<Forbidd
     let mut claims = Vec::new();
     if let Some(resource) = cluster.built_in("", "persistentvolumeclaims").filter(|_| !is_inline) {
         // Without this list, the user still gets the warning that the status is missing.
-        let _ = cluster.client.list_objects(resource, &first.namespace, &mut |claim| claims.push(claim));
+        claims.extend(cluster.list_whole(resource, &first.namespace).optional().into_iter().flatten());
     }
     Some(ForbiddenStatus { targets, is_inline, claims })
 }
@@ -38,14 +37,14 @@ fn is_forbidden(cluster: &Cluster, target: &Target) -> bool {
         "namespace": namespace, "name": name,
     });
     cluster.built_in("authorization.k8s.io", "selfsubjectaccessreviews").is_some()
-        && cluster.client.is_allowed(&attributes).is_ok_and(|is_allowed| !is_allowed)
+        && cluster.ask(&"selfsubjectaccessreviews", |it| it.is_allowed(&attributes)).for_advice()
+            == Some(false)
 }
 
 /// A tenant may not read the definition, but discovery has the subresources too.
 fn has_subresource(cluster: &Cluster, Target { resource, .. }: &Target) -> Option<bool> {
     let path = format!("/apis/{}", resource.api_version());
-    let response = cluster.client.send_ok(&Request::get(&path, "application/json")).ok()?;
-    let list: Value = serde_json::from_slice(&response.body).ok()?;
+    let list = cluster.get_document(&path).for_advice()?;
     let name = format!("{}/status", resource.resource);
     Some(list["resources"].as_array()?.iter().any(|entry| entry["name"] == name))
 }

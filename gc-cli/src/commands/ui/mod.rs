@@ -203,7 +203,7 @@ fn fit_to_permissions(
 ) -> Result<Config, Failure> {
     // A list of everything would make an administrator wait for nothing.
     let is_forbidden = |resource: &&str| {
-        let listed = cluster.list_objects(&format!("/api/v1/{resource}?limit=1"));
+        let listed = cluster.get_document(&format!("/api/v1/{resource}?limit=1")).needed();
         matches!(listed, Err(Error::Status(status)) if status.code == 403)
     };
     if !["pods", "configmaps", "persistentvolumeclaims"].iter().any(is_forbidden) {

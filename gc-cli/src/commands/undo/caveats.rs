@@ -9,6 +9,7 @@ use gc_print::Command;
 use gc_undo::caveats::uninstalled_revision;
 use gc_undo::{Contents, Gap, Record, Undo, is_being_deleted};
 use gc_uninstall::gaps::Affected;
+use gc_uninstall::references::required_by_pods;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
@@ -58,15 +59,18 @@ pub(super) fn tell(
         ));
     }
     let hidden = hidden(cluster, contents, is_asked);
-    if let Some(names) = hidden.names(style) {
+    let members = contents.members();
+    let has_any_kind = members.iter().any(|member| can_take_any_kind(member));
+    let decisive = hidden.names(style).filter(|_| has_any_kind || members.iter().any(|it| has_claims(it)));
+    if let Some(names) = &decisive {
         losses.push(format!(
             "Objects may be missing, because you may not list {names}. Have somebody who may list them run this \
              command at once."
         ));
     }
     if let Some(sentence) = print::rights(cluster, &contents.gaps, sources, style) {
-        let may_matter = !hidden.accepted.is_empty() || contents.members().into_iter().any(can_take_any_kind);
-        if may_matter && hidden.decisive.is_empty() {
+        let may_matter = has_any_kind || !hidden.accepted.is_empty() || !hidden.decisive.is_empty();
+        if may_matter && decisive.is_none() {
             out.tell(&sentence);
         } else {
             out.detail(&sentence);
@@ -116,6 +120,13 @@ fn can_take_any_kind(member: &Record) -> bool {
         || !is_built_in(&member.id.group)
 }
 
+fn has_claims(member: &Record) -> bool {
+    let object = member.object().unwrap_or_default();
+    member.is_core("PersistentVolumeClaim")
+        || !object.items("spec.volumeClaimTemplates").is_empty()
+        || required_by_pods(&object).iter().any(|(kind, _)| *kind == "PersistentVolumeClaim")
+}
+
 /// Names each release that Helm takes for uninstalled. Ask after the restore: an uninstallation that was under
 /// way can have finished meanwhile, and its record is then restored as it was before.
 pub(super) fn name_uninstalled_releases(cluster: &Cluster, undo: &Undo, out: &mut Report<'_>) {
@@ -142,5 +153,5 @@ pub(super) fn name_uninstalled_releases(cluster: &Cluster, undo: &Undo, out: &mu
 
 /// The object that has the name of a record now, if it can be read.
 pub(super) fn read_live(cluster: &Cluster, Record { id, api_version, .. }: &Record) -> Option<Value> {
-    cluster.client.read_object(cluster.kinds.resolve(api_version, &id.kind)?, &id.namespace, &id.name).ok()
+    cluster.get(cluster.kinds.resolve(api_version, &id.kind)?, &id.namespace, &id.name).for_advice()
 }

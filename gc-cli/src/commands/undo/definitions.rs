@@ -29,7 +29,8 @@ pub(super) fn create(
     else {
         return Ok(None);
     };
-    objects.retain(|definition| cluster.read_if_possible(&resource, "", definition.name()).is_none());
+    objects
+        .retain(|definition| cluster.find(&resource, "", definition.name()).optional().flatten().is_none());
     if objects.is_empty() {
         return Ok(None);
     }

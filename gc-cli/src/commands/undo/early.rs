@@ -18,13 +18,15 @@ pub(super) fn save(cluster: &Cluster, selection: &Selection, path: Option<&Path>
         return None;
     }
     let mut resource = ApiResource::clone(cluster.kinds.resolve_in_group(&wanted.group, &wanted.kind)?);
-    cluster.use_stored_versions(std::slice::from_mut(&mut resource)).ok()?;
+    cluster.use_stored_versions(std::slice::from_mut(&mut resource)).for_advice()?;
     let mut saved: Option<Saved> = None;
-    replay_deletions(&cluster.client, Place::new(&resource, namespace).named(&wanted.name), &mut |object| {
-        match &mut saved {
+    replay_deletions(
+        cluster.lend_client(),
+        Place::new(&resource, namespace).named(&wanted.name),
+        &mut |object| match &mut saved {
             Some(earlier) => _ = earlier.rewrite(cluster, [object].into_iter()),
             None => saved = save_copies(cluster, [object].into_iter(), path).ok(),
-        }
-    });
+        },
+    );
     saved
 }

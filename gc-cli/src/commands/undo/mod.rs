@@ -149,7 +149,7 @@ impl Session<'_, '_> {
     }
 
     fn read_volumes(&mut self, cluster: &Cluster) {
-        if let Some(volumes) = cluster.noting(&"persistentvolumes", cluster.list_volumes(|_| true)) {
+        if let Some(volumes) = cluster.list_volumes(|_| true).optional() {
             self.undo.observe_volumes(volumes);
         }
     }

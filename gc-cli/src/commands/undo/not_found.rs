@@ -101,8 +101,8 @@ pub(super) fn existing(cluster: &Cluster, selection: &Selection) -> Vec<String> 
             continue;
         };
         let namespace = selection.namespace_of(wanted);
-        let live = cluster.client.read_object(resource, namespace, &wanted.name);
-        if live.is_ok_and(|object| !gc_undo::is_being_deleted(&object)) {
+        let live = cluster.get(resource, namespace, &wanted.name).for_advice();
+        if live.is_some_and(|object| !gc_undo::is_being_deleted(&object)) {
             names.push(format!("{}/{}", wanted.kind.to_lowercase(), wanted.name));
         }
     }

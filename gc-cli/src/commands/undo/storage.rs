@@ -1,8 +1,6 @@
 //! Looks at the volumes before anything else.
 
-use std::thread;
-
-use gc_client::{Error, ListQuery};
+use gc_client::ListQuery;
 use gc_loss::volume::{Advice, Volume};
 use gc_print::Command;
 use gc_restore::snapshots::GROUP;
@@ -10,7 +8,7 @@ use gc_undo::disks::LeftOut;
 use gc_undo::{LiveStorage, Record, Selection, Undo};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, map_in_parallel};
+use crate::cluster::{Cluster, both, map_in_parallel};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
@@ -51,7 +49,7 @@ fn undo_command(volumes: &[Volume<'_>]) -> Command {
     Command::plugin("undo").namespace(only.unwrap_or_default())
 }
 
-/// What cannot be listed is left out. The steps after the search read the volumes again, and report failures.
+/// What cannot be listed is a gap. The steps after the search read the volumes again.
 pub(super) fn read(cluster: &Cluster, volumes: Vec<Value>, selection: &Selection) -> LiveStorage {
     let mut storage = LiveStorage::default();
     storage.volumes = volumes;
@@ -65,35 +63,34 @@ pub(super) fn read(cluster: &Cluster, volumes: Vec<Value>, selection: &Selection
 /// Like [`read`], with the snapshots and their contents. They are listed meanwhile, so that the volumes do not wait for them.
 /// Also returns the volumes in the trash.
 pub(super) fn read_first(cluster: &Cluster, selection: &Selection) -> (LiveStorage, Vec<Value>) {
-    thread::scope(|threads| {
-        let list = || {
-            // The restore reads the contents of its snapshots again, and reports a failure.
-            let contents = safe_point::list(cluster, "volumesnapshotcontents", "").unwrap_or_default();
-            let snapshots = if contents.is_empty() {
-                Vec::new()
-            } else {
-                list_metadata(cluster, GROUP, "volumesnapshots", namespace_of(selection))
-            };
-            [contents, snapshots]
+    let list_snapshots = || {
+        let contents = safe_point::list(cluster, "volumesnapshotcontents", "").optional().unwrap_or_default();
+        let snapshots = if contents.is_empty() {
+            Vec::new()
+        } else {
+            list_metadata(cluster, GROUP, "volumesnapshots", namespace_of(selection))
         };
-        let lister = thread::Builder::new().name("contents".into()).spawn_scoped(threads, list);
-        let mut volumes = cluster.list_volumes(|it| Volume::new(it).can_expire()).unwrap_or_default();
+        [contents, snapshots]
+    };
+    let ([contents, snapshots], (mut storage, kept)) = both(list_snapshots, || {
+        let mut volumes =
+            cluster.list_volumes(|it| Volume::new(it).can_expire()).optional().unwrap_or_default();
         let kept = volumes.extract_if(.., |it| !Volume::new(it).goes_with_claim()).collect();
-        let mut storage = read(cluster, volumes, selection);
-        [storage.contents, storage.snapshots] =
-            lister.ok().and_then(|lister| lister.join().ok()).unwrap_or_default();
-        if storage.volumes.is_empty() && !storage.contents.is_empty() {
-            storage.namespaces = list_metadata(cluster, "", "namespaces", "");
-        }
-        (storage, kept)
-    })
+        (read(cluster, volumes, selection), kept)
+    });
+    storage.contents = contents;
+    storage.snapshots = snapshots;
+    if storage.volumes.is_empty() && !storage.contents.is_empty() {
+        storage.namespaces = list_metadata(cluster, "", "namespaces", "");
+    }
+    (storage, kept)
 }
 
 /// Names the claims of any namespace that have begun to go at the time of the deletion. A program that the plugin does
 /// not know may have deleted them for it.
 pub(super) fn name_unlinked(cluster: &Cluster, undo: &Undo, out: &mut Report<'_>) {
     let listed = cluster.list_volumes(|volume| Volume::new(volume).goes_with_claim());
-    let listed = cluster.noting(&"persistentvolumes", listed).unwrap_or_default();
+    let listed = listed.optional().unwrap_or_default();
     let unlinked = undo.unlinked_volumes(read(cluster, listed, &Selection::default()));
     let volumes = Vec::from_iter(unlinked.iter().map(Volume::new));
     if out.style.shown_max() < volumes.len() {
@@ -117,12 +114,9 @@ fn namespace_of(selection: &Selection) -> &str {
 }
 
 fn list_metadata(cluster: &Cluster, group: &str, resource: &str, namespace: &str) -> Vec<Value> {
-    let mut objects = Vec::new();
-    if let Some(resource) = cluster.built_in(group, resource) {
-        let query = ListQuery { namespace, is_metadata_enough: true, ..ListQuery::default() };
-        let _ = cluster.client.list_selected(resource, query, &mut |object| objects.push(object));
-    }
-    objects
+    let query = ListQuery { namespace, is_metadata_enough: true, ..ListQuery::default() };
+    let resource = cluster.built_in(group, resource);
+    resource.and_then(|resource| cluster.list_whole(resource, query).optional()).unwrap_or_default()
 }
 
 /// Says what has become of the `volumes` that were in danger when they were read.
@@ -131,14 +125,12 @@ pub(super) fn conclude(cluster: &Cluster, volumes: &[Value], out: &mut Report<'_
     let mut left = Vec::new();
     let mut lost = Vec::new();
     let reads = map_in_parallel(volumes.iter().collect(), |volume| {
-        cluster.client.read_object(resource, "", Volume::new(volume).name)
+        cluster.find(resource, "", Volume::new(volume).name).for_advice()
     });
     for (volume, read) in volumes.iter().zip(reads) {
         match read {
-            Ok(live) if !Volume::new(&live).goes_with_claim() => {}
-            Err(Error::Status(status)) if status.code == 404 => {
-                lost.push(Volume::new(volume));
-            }
+            Some(Some(live)) if !Volume::new(&live).goes_with_claim() => {}
+            Some(None) => lost.push(Volume::new(volume)),
             _ => left.push(volume.clone()),
         }
     }

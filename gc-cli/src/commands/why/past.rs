@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use gc_api::{ObjectExt, Reference, Target};
+use gc_client::ListQuery;
 use gc_print::Command;
 use gc_undo::{History, Record, Selection, Wanted};
 
+use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
-use crate::cluster::{Cluster, daemon};
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::past::{self, Sources, print};
@@ -111,13 +112,8 @@ impl Past {
 
 /// Names the objects that have the name of `target` in other namespaces. Returns whether there is one.
 fn name_living(cluster: &Cluster, target: &Target, out: &mut Report<'_>) -> bool {
-    let selector = format!("metadata.name={}", target.name);
-    let path = daemon::path(
-        &target.resource.path("", ""),
-        &[("fieldSelector", &selector), ("resourceVersion", "0")],
-    );
-    // The answer is complete without this, and a tenant may not list other namespaces.
-    let mut objects = cluster.list_objects(&path).unwrap_or_default();
+    let query = ListQuery { name: &target.name, may_be_stale: true, ..ListQuery::default() };
+    let mut objects = cluster.list_whole(&target.resource, query).for_advice().unwrap_or_default();
     objects.retain(|object| object.name() == target.name && object.namespace() != target.namespace);
     for object in objects.iter().take(out.style.shown_max()) {
         let Target { resource, name, .. } = target;

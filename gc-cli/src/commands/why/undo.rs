@@ -4,6 +4,7 @@ use std::cell::OnceCell;
 
 use gc_api::{CLAIM_FINALIZER, ObjectExt, Target, VOLUME_FINALIZER};
 use gc_claims::{ClaimPhase, VolumeClaim};
+use gc_client::ListQuery;
 use gc_loss::volume::{Volume, keys};
 use gc_print::Command;
 use gc_undo::Record;
@@ -77,7 +78,7 @@ fn is_losing_data(object: &Value) -> bool {
 /// The answer is complete without this, and a tenant may not read namespaces.
 fn is_terminating_namespace(cluster: &Cluster, name: &str) -> bool {
     let Some(namespaces) = cluster.built_in("", "namespaces") else { return false };
-    cluster.client.read(namespaces, "", name).is_ok_and(|namespace| namespace.being_deleted)
+    cluster.get_metadata(namespaces, "", name).for_advice().is_some_and(|namespace| namespace.being_deleted)
 }
 
 /// Names the objects if they are in one namespace. Otherwise `undo` lets the user choose.
@@ -105,9 +106,10 @@ pub(super) fn name_old_disks(cluster: &Cluster, target: &Target, kept: &KeptVolu
         "persistentvolumeclaims" => (&target.namespace, Some(&target.name)),
         _ => return,
     };
-    // The answer is complete without this, and a tenant may not list volumes.
-    let path = format!("/api/v1/persistentvolumes?labelSelector={}%3Dkept&resourceVersion=0", keys::LABEL);
-    let objects = kept.get_or_init(|| cluster.list_objects(&path).unwrap_or_default());
+    let Some(resource) = cluster.built_in("", "persistentvolumes") else { return };
+    let query =
+        ListQuery { labels: &format!("{}=kept", keys::LABEL), may_be_stale: true, ..ListQuery::default() };
+    let objects = kept.get_or_init(|| cluster.list_whole(resource, query).for_advice().unwrap_or_default());
     let mut volumes = Vec::from_iter(objects.iter().map(Volume::new));
     volumes.retain(|volume| {
         volume

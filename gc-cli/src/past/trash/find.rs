@@ -4,6 +4,7 @@ use std::process::Stdio;
 
 use gc_api::ObjectExt;
 use gc_client::Error;
+use gc_client::ListQuery;
 use gc_print::{Command, Renderer};
 
 use crate::cluster::connection::Connection;
@@ -89,13 +90,13 @@ fn why_not_running(cluster: &Cluster, connection: &Connection) -> Option<Failure
 }
 
 fn namespace_of_stateful_set(cluster: &Cluster) -> Option<String> {
-    let path = cluster.built_in("apps", "statefulsets")?.path("", "");
-    let query = format!("labelSelector=app.kubernetes.io%2Fname%3D{TRASH_LABEL}&resourceVersion=0");
-    let sets = cluster.list_objects(&format!("{path}?{query}")).ok()?;
+    let labels = &format!("app.kubernetes.io/name={TRASH_LABEL}");
+    let query = ListQuery { labels, may_be_stale: true, ..ListQuery::default() };
+    let sets = cluster.list_whole(cluster.built_in("apps", "statefulsets")?, query).for_advice()?;
     Some(sets.first()?.namespace().into())
 }
 
 fn exists(cluster: &Cluster, group: &str, resource: &str, namespace: &str, name: &str) -> bool {
     let resource = cluster.built_in(group, resource);
-    resource.is_some_and(|resource| cluster.client.read(resource, namespace, name).is_ok())
+    resource.is_some_and(|resource| cluster.get_metadata(resource, namespace, name).for_advice().is_some())
 }

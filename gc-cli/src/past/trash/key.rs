@@ -17,8 +17,7 @@ pub(super) fn of_secret(cluster: &Cluster, secret: &str) -> Result<PrivateKey, F
     };
     let resource = cluster.built_in("", "secrets").ok_or_else(failure)?;
     let (namespace, name) = secret.split_once('/').ok_or_else(failure)?;
-    let object =
-        cluster.client.read_object(resource, namespace, name).map_err(|error| failure().because(error))?;
+    let object = cluster.get(resource, namespace, name).needed().map_err(|error| failure().because(error))?;
     PrivateKey::of_secret(&object).ok_or_else(|| failure().because("it has no key"))
 }
 

@@ -1,6 +1,7 @@
 //! Reads a release from the records that Helm keeps in the cluster.
 
-use gc_api::{ObjectExt, escape_into};
+use gc_api::ObjectExt;
+use gc_client::ListQuery;
 use gc_deployers::helm::{self, decode};
 use jiff::Timestamp;
 use serde_json::Value;
@@ -56,14 +57,11 @@ impl Release {
         name: &str,
     ) -> Result<Option<Release>, String> {
         let resource = cluster.built_in("", driver.resource()).ok_or("the records of Helm are not served")?;
-        let mut path = resource.path(namespace, "") + "?labelSelector=";
-        escape_into(&mut path, &format!("owner=helm,name={name}"));
-        let mut records =
-            cluster.list_objects(&path).map_err(|error| cluster.describe_read_failure(resource, &error))?;
+        let query =
+            ListQuery { namespace, labels: &format!("owner=helm,name={name}"), ..ListQuery::default() };
+        let records = cluster.list_whole(resource, query).needed();
+        let mut records = records.map_err(|error| cluster.describe_read_failure(resource, &error))?;
         records.retain(|record| record.label("name") == Some(name));
-        for record in &mut records {
-            record["kind"] = resource.kind.as_str().into();
-        }
         let revision = |record: &&Value| record.label("version")?.parse::<i64>().ok();
         let Some(last) = records.iter().max_by_key(revision) else { return Ok(None) };
         let source = format!("the record {}", last.name());

@@ -57,11 +57,13 @@ fn list_matching(
     let mut objects = Vec::new();
     // A list that starts again repeats objects.
     let mut seen = BTreeSet::new();
-    cluster.client.list_metadata(resource, query, &mut |meta| {
-        let is_new = seen.insert([meta.namespace.to_owned(), meta.name.to_owned()]);
-        if is_new {
-            objects.push(meta.to_owned());
-        }
-    })?;
+    cluster
+        .scan_selected(resource, query, |meta| {
+            let is_new = seen.insert([meta.namespace.to_owned(), meta.name.to_owned()]);
+            if is_new {
+                objects.push(meta.to_owned());
+            }
+        })
+        .needed()?;
     Ok(objects)
 }

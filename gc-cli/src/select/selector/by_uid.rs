@@ -28,7 +28,10 @@ pub(super) fn target_with_uid(cluster: &mut ClusterView, uid: &str) -> Result<Ta
         }
         if let Some(found) = daemon.search(uid)?.pop()
             && let Some(resource) = cluster.kinds.resource_at(&found)
-            && cluster.client.read(resource, &found.namespace, &found.name).is_ok_and(|it| it.uid == uid)
+            && cluster
+                .get_metadata(resource, &found.namespace, &found.name)
+                .for_advice()
+                .is_some_and(|it| it.uid == uid)
         {
             return Ok(target_in(resource, &found.namespace, &found.name));
         }

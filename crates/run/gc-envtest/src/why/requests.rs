@@ -22,7 +22,11 @@ impl<'a> Server<'a> {
     }
 
     pub(super) fn list(&self, resource: &str, namespace: &str, labels: &str, fields: &str) -> Answer {
-        self.ask(resource, |it| list(self.client, it, namespace, labels, fields))
+        self.ask(resource, |it| {
+            list(it, namespace, labels, fields, |query, sink| {
+                self.client.list_selected(it, query, sink).map(drop)
+            })
+        })
     }
 
     /// Sends an empty patch as a dry run, which shows whether a webhook keeps finalizers from being removed.

@@ -19,7 +19,7 @@ use self::print::{Row, State, name_of};
 pub(super) use self::read::cannot_keep;
 use super::Flags;
 use crate::cluster::objects::read_objects;
-use crate::cluster::{Cluster, ClusterView, send_in_parallel};
+use crate::cluster::{Cluster, ClusterView, map_in_parallel};
 use crate::commands::preview::Survey;
 use crate::driver::Sender;
 use crate::output::failure::Failure;
@@ -48,8 +48,10 @@ impl KeptVolumes {
     pub(super) fn new(cluster: &Cluster, flags: &Flags) -> KeptVolumes {
         let id = digest(&format!("{} {:?} {:?}", cluster.shown_namespace(), flags.objects, flags.helm));
         let rules = KeepVolumes { id, reach: Reach::default() };
-        let resumes =
-            cluster.list_volumes(|volume| rules.has_marked(volume)).is_ok_and(|found| !found.is_empty());
+        let resumes = cluster
+            .list_volumes(|volume| rules.has_marked(volume))
+            .optional()
+            .is_some_and(|found| !found.is_empty());
         KeptVolumes {
             rules,
             is_saved: !flags.no_save,
@@ -95,7 +97,7 @@ impl KeptVolumes {
             }
         }
         let reach = Mutex::new(reach);
-        let reads = read_objects(&cluster.client, &custom, |_, object| {
+        let reads = read_objects(cluster, &custom, |_, object| {
             let mut reach = lock(&reach);
             reach.add_destinations(&object);
             reach.add_finalizers(&object);
@@ -262,7 +264,7 @@ fn send<'a>(
         return Vec::new();
     };
     let replies = Mutex::new(BTreeMap::new());
-    send_in_parallel(patches, |(volume, patch)| {
+    map_in_parallel(patches, |(volume, patch)| {
         let name = volume.name();
         let target = Target { resource: Arc::clone(&resource), namespace: String::new(), name: name.into() };
         let reply = patch_volume(sender, &target, &patch);

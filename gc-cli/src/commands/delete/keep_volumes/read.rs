@@ -22,7 +22,7 @@ pub(crate) fn cannot_keep(names: &str, reason: &str) -> Failure {
 
 /// Also adds the claims to the inventory.
 pub(super) fn storage(cluster: &mut ClusterView, rules: &KeepVolumes) -> Result<Storage, Failure> {
-    let (volumes, is_forbidden) = match cluster.list_volumes(|volume| rules.concerns(volume)) {
+    let (volumes, is_forbidden) = match cluster.list_volumes(|volume| rules.concerns(volume)).needed() {
         Err(error) if is_denied(&error) => (Vec::new(), true),
         listed => (listed?, false),
     };
@@ -31,10 +31,7 @@ pub(super) fn storage(cluster: &mut ClusterView, rules: &KeepVolumes) -> Result<
     let of_volumes = storage.volumes.iter().filter_map(|volume| Some(Volume::new(volume).claim?.namespace));
     let of_volumes: BTreeSet<String> = of_volumes.map(String::from).collect();
     let namespaces = Vec::from_iter(rules.reach.namespaces.union(&of_volumes));
-    let lists = map_in_parallel(namespaces.clone(), |namespace| {
-        let mut listed = Vec::new();
-        cluster.client.list_objects(&claims, namespace, &mut |claim| listed.push(claim)).map(|()| listed)
-    });
+    let lists = map_in_parallel(namespaces.clone(), |it| cluster.list_whole(&claims, it).needed());
     for (namespace, listed) in namespaces.into_iter().zip(lists) {
         match listed {
             Err(error) if is_denied(&error) => {
@@ -68,14 +65,12 @@ pub(super) fn terminating_namespaces(cluster: &Cluster, storage: &Storage) -> Na
     let mut namespaces = Namespaces::default();
     let Some(resource) = cluster.built_in("", "namespaces") else { return namespaces };
     let names: BTreeSet<&str> = storage.claims.iter().map(Value::namespace).collect();
-    let reads = map_in_parallel(Vec::from_iter(&names), |name| cluster.client.read(resource, "", name));
+    let reads =
+        map_in_parallel(Vec::from_iter(&names), |name| cluster.find_metadata(resource, "", name).needed());
     for (name, read) in names.into_iter().zip(reads) {
         match read {
-            Ok(namespace) if !namespace.being_deleted => {}
+            Ok(Some(namespace)) if !namespace.being_deleted => {}
             Ok(_) => _ = namespaces.terminating.insert(name.into()),
-            Err(Error::Status(status)) if status.proves_absent(resource, name) => {
-                namespaces.terminating.insert(name.into());
-            }
             Err(error) => {
                 namespaces.failure =
                     Some(Failure::new(format!("cannot read the namespace {name}")).because(error));

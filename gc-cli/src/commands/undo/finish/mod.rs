@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use self::send::Writes;
 use super::flags::Flags;
 use crate::args::{DryRun, Format};
-use crate::cluster::{ClusterView, send_in_parallel};
+use crate::cluster::{ClusterView, map_in_parallel};
 use crate::driver::{Change, Driver, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -156,7 +156,7 @@ fn for_each(
     failures: &Mutex<Failures>,
     write: impl Fn(&Disk) -> Result<(), PatchError> + Sync,
 ) {
-    send_in_parallel(disks.to_vec(), |disk| {
+    map_in_parallel(disks.to_vec(), |disk| {
         let has_failed = lock(failures).contains_key(&disk.name);
         if !has_failed && let Err(error) = write(disk) {
             lock(failures).insert(disk.name.clone(), Some(error));

@@ -40,8 +40,5 @@ pub(super) fn with_owners<T>(
 
 fn read_whole(cluster: &Cluster, owner: &Reference) -> Result<Option<Value>, Error> {
     let Ok(Target { resource, namespace, name }) = cluster.locate(owner) else { return Ok(None) };
-    match cluster.client.read_object(&resource, &namespace, &name) {
-        Err(Error::Status(status)) if status.code == 404 => Ok(None),
-        read => read.map(Some),
-    }
+    cluster.find(&resource, &namespace, &name).needed()
 }

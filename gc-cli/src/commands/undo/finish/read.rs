@@ -1,14 +1,13 @@
 //! Reads what rescues have left. Every failed request is an error, because a missing claim would pass for a deleted one.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use gc_client::Error;
 use gc_restore::finish::{Disk, Facts, Scope, can_have_operator};
 
 use super::owners::with_owners;
 use super::syncs::{self, Advice};
-use crate::cluster::{Cluster, send_in_parallel};
+use crate::cluster::{Cluster, map_in_parallel};
 use crate::commands::undo::flags::Flags;
 use crate::output::failure::Failure;
 use crate::safe_point;
@@ -42,15 +41,15 @@ pub(super) fn scope(cluster: &Cluster, flags: &Flags) -> Result<Scope, Failure> 
 
 pub(super) fn facts(cluster: &Cluster, scope: &Scope) -> Result<(Facts, Advice), Error> {
     let mut facts = Facts::default();
-    facts.volumes = cluster.list_volumes(|_| true)?;
-    facts.snapshots = safe_point::list(cluster, "volumesnapshots", &scope.namespace)?;
-    facts.snapshots.extend(safe_point::list(cluster, "volumesnapshotcontents", "")?);
+    facts.volumes = cluster.list_volumes(|_| true).needed()?;
+    facts.snapshots = safe_point::list(cluster, "volumesnapshots", &scope.namespace).needed()?;
+    facts.snapshots.extend(safe_point::list(cluster, "volumesnapshotcontents", "").needed()?);
     let disks = scope.disks(&facts);
     read_claims(cluster, &mut facts, &Vec::from_iter(&disks))?;
     let mut others: BTreeSet<String> =
         scope.own_snapshots(&facts).into_iter().map(|it| it.namespace).collect();
     others.retain(|namespace| disks.iter().all(|disk| disk.namespace != *namespace));
-    facts.claims.extend(cluster.list_in("", "persistentvolumeclaims", &others)?);
+    facts.claims.extend(cluster.list_in("", "persistentvolumeclaims", &others).needed()?);
     let advice = syncs::read(cluster, scope, &mut facts)?;
     Ok((facts, advice))
 }
@@ -58,13 +57,15 @@ pub(super) fn facts(cluster: &Cluster, scope: &Scope) -> Result<(Facts, Advice),
 /// Replaces what `facts` say about claims and pods by the present state around `disks`.
 pub(super) fn read_claims(cluster: &Cluster, facts: &mut Facts, disks: &[&Disk]) -> Result<(), Error> {
     let namespaces = disks.iter().map(|disk| disk.namespace.clone()).filter(|it| !it.is_empty()).collect();
-    facts.pods = cluster.list_in("", "pods", &namespaces)?;
-    facts.claims = cluster.list_in("", "persistentvolumeclaims", &namespaces)?;
+    facts.pods = cluster.list_in("", "pods", &namespaces).needed()?;
+    facts.claims = cluster.list_in("", "persistentvolumeclaims", &namespaces).needed()?;
     let mut staying_namespaces = BTreeSet::new();
     if let Some(resource) = cluster.built_in("", "namespaces") {
-        cluster.client.list(resource, "", &mut |namespace| {
-            staying_namespaces.extend((!namespace.being_deleted).then(|| namespace.name.to_owned()));
-        })?;
+        cluster
+            .scan(resource, "", |namespace| {
+                staying_namespaces.extend((!namespace.being_deleted).then(|| namespace.name.to_owned()));
+            })
+            .needed()?;
     }
     with_owners(cluster, |read_owner| facts.find_endangered_claims(disks, &staying_namespaces, read_owner))?;
     facts.staying_namespaces = staying_namespaces;
@@ -77,14 +78,12 @@ pub(super) fn read_claims(cluster: &Cluster, facts: &mut Facts, disks: &[&Disk])
 fn may_have_terminating_resource(cluster: &Cluster, namespace: &str) -> bool {
     let mut resources = Vec::from_iter(&cluster.discovery.resources);
     resources.retain(|resource| can_have_operator(resource));
-    let is_found = AtomicBool::new(false);
-    send_in_parallel(resources, |resource| {
+    let found = map_in_parallel(resources, |resource| {
         let mut has_terminating = false;
         let listed =
-            cluster.client.list(resource, namespace, &mut |meta| has_terminating |= meta.being_deleted);
+            cluster.scan(resource, namespace, |meta| has_terminating |= meta.being_deleted).optional();
         // A kind that the user may not list can have one too.
-        let has_failed = cluster.noting(resource, listed).is_none();
-        is_found.fetch_or(has_terminating || has_failed, Ordering::Relaxed);
+        has_terminating || listed.is_none()
     });
-    is_found.into_inner()
+    found.contains(&true)
 }

@@ -34,8 +34,7 @@ impl Writes<'_> {
     pub(super) fn retain_again(&self, disk: &Disk) -> Result<(), PatchError> {
         let Some(volume) = &disk.volume else { return Ok(()) };
         let target = self.cluster.locate(&volume.reference()).map_err(PatchError::Failed)?;
-        let mut live =
-            self.cluster.client.read_object(&target.resource, "", &target.name).map_err(classify)?;
+        let mut live = self.cluster.get(&target.resource, "", &target.name).needed().map_err(classify)?;
         retain(self.cluster, self.sender, &target, &mut live)
     }
 

@@ -31,7 +31,7 @@ pub(super) struct Advice {
 pub(super) fn read(cluster: &Cluster, scope: &Scope, facts: &mut Facts) -> Result<Advice, Error> {
     let subjects = scope.subjects(facts);
     let names = subjects.iter().map(|subject| subject.object.namespace().to_owned()).collect();
-    let sets = cluster.list_in("apps", "statefulsets", &names)?;
+    let sets = cluster.list_in("apps", "statefulsets", &names).needed()?;
     let namespaces = read_namespaces(cluster, &names)?;
     let users = Vec::from_iter(subjects.iter().map(|subject| facts.users_of(&subject.object, &sets)));
     let families: Vec<Vec<Value>> = with_owners(cluster, |read_owner| {
@@ -63,9 +63,7 @@ fn read_namespaces(cluster: &Cluster, names: &BTreeSet<String>) -> Result<Vec<Va
     let mut found = Vec::new();
     let Some(resource) = cluster.built_in("", "namespaces") else { return Ok(found) };
     let lists = map_in_parallel(names.iter().collect(), |name| {
-        let mut listed = Vec::new();
-        let query = ListQuery { name, ..ListQuery::default() };
-        cluster.client.list_selected(resource, query, &mut |it| listed.push(it)).map(|_| listed)
+        cluster.list_whole(resource, ListQuery { name, ..ListQuery::default() }).needed()
     });
     for listed in lists {
         found.extend(listed?);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use gc_api::{Kinds, Target};
 use gc_client::wire::{self, Format};
@@ -16,8 +16,8 @@ use serde_json::Value;
 use super::api::Cluster;
 use super::daemon::Daemon;
 use super::gaps::{Fault, Gap};
-use super::objects::list_objects;
-use super::parallel::{SharedReads, map_in_parallel, send_in_parallel};
+use super::objects::{CLUSTER_LIST_FROM, list_objects};
+use super::parallel::{SharedReads, map_in_parallel};
 use super::types::Types;
 use crate::output::progress::Scan;
 use crate::output::style::Style;
@@ -82,7 +82,7 @@ impl ClusterView {
 
     /// Runs discovery again.
     pub(crate) fn rediscover(&mut self) -> Result<(), Error> {
-        (self.cluster.discovery, self.cluster.types) = Types::discover(&self.client)?;
+        (self.cluster.discovery, self.cluster.types) = self.ask(&"discovery", Types::discover).needed()?;
         self.cluster.kinds = Kinds::new(self.discovery.resources.iter().cloned());
         Ok(())
     }
@@ -109,7 +109,7 @@ impl ClusterView {
 
     /// Reads an object and adds it to the inventory.
     pub(crate) fn read(&mut self, resource: &ApiResource, namespace: &str, name: &str) -> WholeRead {
-        let object = self.client.read_object(resource, namespace, name)?;
+        let object = self.get(resource, namespace, name).needed()?;
         let (meta, object) = with_metadata(&resource.path(namespace, name), object)?;
         self.observe(resource, &meta);
         Ok((meta, object))
@@ -118,7 +118,7 @@ impl ClusterView {
     /// Reads objects with few requests, and adds them to the inventory. The results have the order of `targets`.
     pub(crate) fn read_each(&mut self, targets: &[Target]) -> Vec<WholeRead> {
         // A missing object gets a request too, because the caller needs the server's error.
-        let listed = list_objects(&self.client, targets, |_, object| Some(object));
+        let listed = list_objects(self, targets, |_, object| Some(object));
         let found = listed.into_iter().filter_map(|(index, read)| Some((index, read.ok()??)));
         self.read_unlisted(targets, found.collect())
     }
@@ -131,7 +131,7 @@ impl ClusterView {
     fn read_unlisted(&mut self, targets: &[Target], mut listed: BTreeMap<usize, Value>) -> Vec<WholeRead> {
         let reads = targets.iter().enumerate().map(|(index, target)| (target, listed.remove(&index)));
         let replies = map_in_parallel(reads.collect(), |(Target { resource, namespace, name }, listed)| {
-            let object = listed.map_or_else(|| self.client.read_object(resource, namespace, name), Ok)?;
+            let object = listed.map_or_else(|| self.get(resource, namespace, name).needed(), Ok)?;
             with_metadata(&resource.path(namespace, name), object)
         });
         for (target, reply) in targets.iter().zip(&replies) {
@@ -142,18 +142,35 @@ impl ClusterView {
         replies
     }
 
-    /// Lists all objects that can block the target's deletion. A blocker can have blockers of its own that need further
-    /// lists, so this repeats up to five times.
-    pub(crate) fn list_holders(&mut self, target: &Uid) {
+    /// Lists all objects that can block the deletion of `targets`. A blocker can have blockers of its own that need
+    /// further lists, so this repeats up to five times.
+    pub(crate) fn list_holders(&mut self, targets: &[Uid]) {
         for _ in 0..5 {
-            let scopes = self.inventory.scopes(target);
-            let new: Vec<Scope> = scopes.into_iter().filter(|it| !self.listed.contains(it)).collect();
+            let scopes = targets.iter().flat_map(|target| self.inventory.scopes(target));
+            let new: BTreeSet<Scope> = scopes.filter(|it| !self.listed.contains(it)).collect();
             if new.is_empty() || self.listed.contains(&Scope::Cluster) {
                 return;
             }
-            // One cluster-wide list is faster than many lists by namespace.
-            self.list(if new.len() < 10 { new } else { vec![Scope::Cluster] });
+            if new.len() >= CLUSTER_LIST_FROM && self.list_cluster_if_allowed() {
+                return;
+            }
+            self.list(new.into_iter().collect());
         }
+    }
+
+    /// Returns false, and records nothing, if the user may not list everything.
+    fn list_cluster_if_allowed(&mut self) -> bool {
+        let before = self.gaps.remove(Gap::is_forbidden);
+        self.list_filtered(&[Scope::Cluster], |_, _, _| true);
+        let is_allowed = self.gaps.remove(Gap::is_forbidden).is_empty();
+        self.gaps.extend(before);
+        self.listed.extend(is_allowed.then_some(Scope::Cluster));
+        is_allowed
+    }
+
+    /// The connection and the inventory, for a read that fills the inventory.
+    pub(crate) fn split(&mut self) -> (&Cluster, &mut Inventory) {
+        (&self.cluster, &mut self.inventory)
     }
 
     /// Discards the listed objects and the recorded failures, so that the next search lists everything again.
@@ -173,7 +190,7 @@ impl ClusterView {
         let mut scopes: BTreeSet<Scope> = nodes.flat_map(|node| self.inventory.family_scopes(node)).collect();
         scopes.retain(|it| !self.listed.contains(it));
         // One cluster-wide list is faster than many lists by namespace, but the user may not be allowed to make it.
-        if 10 <= scopes.len() && (self.is_all_namespaces || scopes.contains(&Scope::Cluster)) {
+        if scopes.len() >= CLUSTER_LIST_FROM && (self.is_all_namespaces || scopes.contains(&Scope::Cluster)) {
             scopes.remove(&Scope::Cluster);
             self.list(vec![Scope::Cluster]);
             if self.gaps.forbidden().is_empty() {
@@ -215,24 +232,18 @@ impl ClusterView {
             self.inventory.add_resource(resource);
         }
         let inventory = Mutex::new(&mut self.inventory);
-        let failures = Mutex::new(Vec::new());
         let scan = Scan::new(&self.cluster.progress, lists.len());
-        send_in_parallel(lists, |(resource, namespace)| {
+        map_in_parallel(lists, |(resource, namespace)| {
             let Some(source) = lock(&inventory).add_resource(resource) else { return };
-            let listed = self.cluster.client.list(resource, namespace, &mut |meta| {
+            let listed = self.cluster.scan(resource, namespace, |meta| {
                 if is_wanted(resource, &meta, &self.cluster.kinds) {
                     lock(&inventory).observe(source, &meta);
                 }
                 scan.add_object();
             });
             scan.finish_list();
-            if let Err(error) = listed {
-                lock(&failures).push((resource.to_string(), error));
-            }
+            listed.listed();
         });
-        for (resource, error) in failures.into_inner().unwrap_or_else(PoisonError::into_inner) {
-            self.gaps.add_unlisted(resource, &error);
-        }
     }
 
     /// Reads each owner that no list returned, up to `OWNER_READS_MAX` per namespace, and records whether it exists.
@@ -260,17 +271,14 @@ impl ClusterView {
         self.gaps.extend(self.discovery.failed.iter().filter(is_needed).map(unavailable));
         let located = owners.into_iter().filter_map(|owner| Some((self.kinds.resource_at(&owner)?, owner)));
         let replies = map_in_parallel(located.collect(), |(resource, owner)| {
-            let reply = self.client.read(resource, &owner.namespace, &owner.name);
+            let reply = self.find_metadata(resource, &owner.namespace, &owner.name).listed();
             (Arc::clone(resource), owner, reply)
         });
         for (resource, owner, reply) in replies {
             match reply {
-                Ok(meta) if Uid::new(&meta.uid) == owner.uid => self.observe(&resource, &meta),
-                Ok(_) => self.inventory.record_absent(owner),
-                Err(Error::Status(status)) if status.proves_absent(&resource, &owner.name) => {
-                    self.inventory.record_absent(owner);
-                }
-                Err(error) => self.gaps.add_unlisted(resource.to_string(), &error),
+                Some(Some(meta)) if Uid::new(&meta.uid) == owner.uid => self.observe(&resource, &meta),
+                Some(_) => self.inventory.record_absent(owner),
+                None => {}
             }
         }
     }
@@ -279,7 +287,7 @@ impl ClusterView {
     pub(crate) fn read_all(&self, objects: Vec<Uid>) -> BTreeMap<Uid, Value> {
         let found = map_in_parallel(objects, |uid| {
             let Target { resource, namespace, name } = self.target_of(&uid)?;
-            Some((uid, self.read_if_possible(&resource, &namespace, &name)?))
+            Some((uid, self.find(&resource, &namespace, &name).optional()??))
         });
         found.into_iter().flatten().collect()
     }
