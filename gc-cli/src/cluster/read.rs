@@ -112,6 +112,17 @@ impl Cluster {
         self.ask(resource, |client| self.if_present(resource, name, client.read(resource, namespace, name)))
     }
 
+    /// Like [`Cluster::find`], but the object may have only its `metadata`.
+    pub(crate) fn find_partial(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+    ) -> Read<'_, Option<Value>> {
+        let read = self.document(&resource.path(namespace, name), METADATA);
+        self.ask(resource, |_| self.if_present(resource, name, read))
+    }
+
     fn if_present<T>(
         &self,
         resource: &ApiResource,
@@ -211,10 +222,12 @@ impl Cluster {
 
     /// A JSON document that is no object, such as a schema.
     pub(crate) fn get_document(&self, path: &str) -> Read<'_, Value> {
-        self.ask(&path, |client| {
-            serde_json::from_slice(&client.send_ok(&Request::get(path, JSON))?.body)
-                .map_err(|cause| Error::Decode { request: format!("GET {path}"), cause: cause.to_string() })
-        })
+        self.ask(&path, |_| self.document(path, JSON))
+    }
+
+    fn document(&self, path: &str, accept: &str) -> Result<Value, Error> {
+        serde_json::from_slice(&self.door.0.send_ok(&Request::get(path, accept))?.body)
+            .map_err(|cause| Error::Decode { request: format!("GET {path}"), cause: cause.to_string() })
     }
 
     /// Returns when a watch shows that `target` has gone, and after `limit` at the latest. The caller reads it again in

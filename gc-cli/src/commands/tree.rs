@@ -1,8 +1,8 @@
 //! `kubectl gc tree`: the owners above an object and the dependents below it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target};
 use gc_graph::{Node, Uid};
 use gc_inventory::Inventory;
 use gc_print::age;
@@ -10,7 +10,7 @@ use gc_why::ObjectHistory;
 use serde_json::{Value, json};
 
 use crate::args::{Format, Objects};
-use crate::cluster::ClusterView;
+use crate::cluster::{ClusterView, map_in_parallel};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::row::Row;
@@ -115,7 +115,9 @@ fn write_rows(cluster: &ClusterView, rows: Vec<Row>, out: &mut Report<'_>) {
     /// The maximum number of objects whose status is read. More reads would dominate the command's run time.
     const READS_MAX: usize = 200;
     let shown: BTreeSet<Uid> = rows.iter().take(READS_MAX).map(|row| row.uid.clone()).collect();
-    let objects = cluster.read_all(shown.into_iter().collect());
+    let objects =
+        map_in_parallel(shown.into_iter().collect(), |uid| Some((read_status(cluster, &uid)?, uid)));
+    let objects = BTreeMap::from_iter(objects.into_iter().flatten().map(|(object, uid)| (uid, object)));
     let mut table = vec![["NAME", "STATUS", "AGE"].map(str::to_owned).to_vec()];
     table.extend(rows.into_iter().map(|Row { prefix, text, uid, .. }| {
         let (status, age) =
@@ -123,6 +125,15 @@ fn write_rows(cluster: &ClusterView, rows: Vec<Row>, out: &mut Report<'_>) {
         vec![format!("{prefix}{text}"), status, age]
     }));
     out.table("", &table);
+}
+
+/// Secrets and ConfigMaps can be large, and have no status, so only their metadata is read.
+fn read_status(cluster: &ClusterView, uid: &Uid) -> Option<Value> {
+    let Target { resource, namespace, name } = &cluster.target_of(uid)?;
+    if !matches!(&*resource.to_string(), "secrets" | "configmaps") {
+        return cluster.find(resource, namespace, name).optional()?;
+    }
+    cluster.find_partial(resource, namespace, name).optional()?
 }
 
 /// Returns the STATUS and AGE columns for `object`. To work for many kinds, the status uses only the deletionTimestamp,
