@@ -171,16 +171,31 @@ fn x1b_deleted_lists_every_object_on_request() {
 #[test]
 fn x1b_deleted_resolves_served_and_unserved_types() {
     let pod = object("pods/Pod/shop/web", "", &Value::Null);
+    let entry = json!({
+        "time": "2026-12-19T22:10:05Z", "resource": "pods", "namespace": "shop", "name": "web", "uid": "web",
+        "action": "observedDeletion", "policy": "", "reason": "unknown", "owners": [], "causes": [], "auditId": "",
+        "answer": "", "gone": "2026-12-19T22:10:06Z",
+    });
     deleted(
         "po web -n shop",
-        &[page(&[], &[pod], &Value::Null)],
+        &[
+            page(&[], std::slice::from_ref(&pod), &Value::Null),
+            json!({}),
+            page(&[], &[pod], &Value::Null),
+            json!([entry]),
+        ],
         &expect![[r#"
             GET /debug/journal/deleted?since=3600&namespace=shop&type=Pod.&name=web
+            GET /configz
+            GET /debug/journal/deleted?since=2026-12-19T22%3A09%3A05Z&because=web
+            GET /debug/journal?uid=web
             NAMESPACE   DELETED   OBJECTS   STATE
             shop        pod/web   1         name only
 
             AT THE LATEST          OBJECT    NOTES
             2026-12-19T22:10:05Z   pod/web
+
+            pod/web -n shop: A user or a controller has deleted it, not the garbage collector.
 
             pod/web -n shop
               Who did it   jq -c 'select((.verb | startswith("delete")) or .objectRef.subresource == "eviction") | select(.objectRef | .resource == "pods" and .namespace == "shop" and (.name == "web" or .name == null)) | [.requestReceivedTimestamp, .user.username, .userAgent, .responseStatus.code]' audit.log

@@ -1,6 +1,8 @@
 //! Runs commands against the simulated API server, over HTTP. Each test describes a cluster as text.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
+#[cfg(unix)]
+mod account;
 mod causes;
 mod chains;
 mod change;

@@ -219,3 +219,11 @@ fn x2_preview_with_an_unreadable_owner() {
         > exit status 0
     "#]]);
 }
+
+#[test]
+fn x3_hidden_claims_make_the_preview_fail() {
+    let (front, _) = start("pvc/data @shop\nvolume pv/disk shop/data\nforbidden persistentvolumeclaims");
+    let output = crate::world::run(&front, "preview delete ns/shop").0;
+    assert!(output.contains("it destroys the data of persistentvolumeclaim/data -n shop"), "{output}");
+    assert!(output.ends_with("exit status 1\n"), "{output}");
+}

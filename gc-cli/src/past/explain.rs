@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_journal::journal::Deletions;
-use gc_undo::cause::{Cause, Clues};
-use gc_undo::{Deletion, History, Record};
+use gc_undo::cause::{Cause, Clues, JournalClues};
+use gc_undo::{Account, Deletion, History, Record};
 
 use super::{causes, print};
 use crate::cluster::Cluster;
@@ -30,19 +29,19 @@ pub(crate) fn first_objects<'a>(history: &History, rows: &[Deletion<'a>]) -> Vec
     records
 }
 
+/// `everything` has all deletions of the history, and `journal` has clues by UID.
 pub(crate) fn explain<'a>(
     cluster: &Cluster,
     history: &'a History,
+    everything: &Account<'a>,
     mut records: Vec<&'a Record>,
-    noted: Option<&Deletions>,
+    journal: &BTreeMap<&str, JournalClues>,
 ) -> Vec<Explained<'a>> {
-    let roots = history.roots_by_member();
-    let journal = noted.map(causes::of_list).unwrap_or_default();
     let mut seen = BTreeSet::new();
     records.retain(|record| seen.insert(&record.uid));
     let mut all = Vec::new();
     for record in &records {
-        let mut clues = Clues::of(history, record, roots.get(&*record.uid).unwrap_or(record));
+        let mut clues = Clues::of(history, record, everything.root_of(&record.uid).unwrap_or(record));
         if let Some(entry) = journal.get(&*record.uid) {
             clues.add_journal(entry.clone());
         }

@@ -1,12 +1,19 @@
 //! Reads the deletions in gc-daemon's journal, and says which it lacks.
 
-use gc_journal::journal::{DELETED_OBJECTS_MAX, DeletedObject, Deletions};
-use gc_undo::Noted;
+use std::collections::BTreeSet;
+
+use gc_journal::journal::{ActionName, DELETED_OBJECTS_MAX, DeletedObject, Deletions, Record};
+use gc_undo::{History, Noted};
 use serde_json::json;
 
+use super::table::ROWS_MAX;
 use crate::cluster::Cluster;
 use crate::cluster::daemon::{self, Daemon};
 use crate::output::failure::Failure;
+use crate::output::json::time;
+
+/// The clocks of gc-daemon and of the API server can differ by this much.
+const CLOCK_MARGIN_S: i64 = 60;
 
 /// `since` and `filters` are query parameters. The objects come oldest first.
 pub(crate) fn read(
@@ -31,6 +38,31 @@ pub(crate) fn read(
         }
     }
     Ok(deletions)
+}
+
+/// Adds all that went together with the first objects of `uids`, so that the rows of a table have their whole counts.
+pub(crate) fn add_cascades(
+    cluster: &Cluster,
+    daemon: &Daemon,
+    history: &mut History,
+    uids: &[String],
+) -> Result<(), Failure> {
+    let mut asked = BTreeSet::new();
+    // An answer can name an earlier cause, which has taken still more along.
+    loop {
+        let everything = history.account(&|_| true);
+        let mut added = Vec::new();
+        for root in uids.iter().filter_map(|uid| everything.root_of(uid)) {
+            if asked.len() < ROWS_MAX && asked.insert(root.uid.clone()) {
+                let since = time((history.period(root).earliest_s - CLOCK_MARGIN_S).max(0));
+                added.extend(entries(&read(cluster, daemon, &since, &[("because", root.uid.clone())])?));
+            }
+        }
+        if added.is_empty() {
+            return Ok(());
+        }
+        history.add_journal(added);
+    }
 }
 
 /// What the journal adds to a history. An owner that was only found missing may never have been deleted.
@@ -118,4 +150,35 @@ pub(crate) fn gaps(deletions: &Deletions, is_one_cascade: bool) -> Vec<String> {
         ));
     }
     gaps
+}
+
+/// The record for the deletion of the newest object. `records` are sorted newest first.
+pub(crate) fn deletion_among(records: &[Record]) -> Option<&Record> {
+    let newest = records.iter().find(|record| is_deletion(record))?;
+    // Prefer the record of gc-daemon's own delete request. There can be a newer, misleading record: if gc-daemon
+    // restarts while the object is terminating, it attributes the deletion to another client.
+    let is_own = |record: &&Record| {
+        record.uid == newest.uid
+            && record.action == ActionName::Delete
+            && record.answer == "accepted"
+            && is_deletion(record)
+    };
+    // For the same reason, the first of several observations counts.
+    let is_observed =
+        |record: &&Record| record.uid == newest.uid && record.action == ActionName::ObservedDeletion;
+    let first_observed = || records.iter().rfind(is_observed).filter(|_| is_observed(&newest));
+    Some(records.iter().find(is_own).or_else(first_observed).unwrap_or(newest))
+}
+
+/// Whether the journal record shows that its object was deleted.
+fn is_deletion(record: &Record) -> bool {
+    match record.action {
+        ActionName::ObservedDeletion => true,
+        _ if record.ends_grace_period() => false,
+        // `gone` is the time at which the object disappeared. The journal file does not store this time, so an accepted
+        // delete request also counts as a deletion.
+        ActionName::Delete => !record.gone.is_empty() || record.answer == "accepted",
+        ActionName::WouldDelete => !record.gone.is_empty(),
+        ActionName::PatchOwnerReferences | ActionName::PatchFinalizers => false,
+    }
 }

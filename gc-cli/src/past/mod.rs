@@ -23,12 +23,13 @@ pub(crate) fn wanted(cluster: &Cluster, word: &str, name: &str) -> Option<Vec<Wa
     words.iter().map(|word| Some(Wanted::new(cluster.resource(word)?, name))).collect()
 }
 
-/// The deleted objects of a selection, and those that can have taken them along.
+/// The deleted objects of a selection, and those that can have taken them along. This is for a list: most objects have
+/// only their metadata, and must not be saved or restored.
 pub(crate) fn search(cluster: &Cluster, sources: &Sources, selection: Selection, style: &Style) -> History {
+    sources.server.skip_contents();
     let mut history = History::new(selection, cluster.now_s());
     complete(&mut history, sources, cluster, style);
-    history.widen();
-    history.widen_in_trash();
+    history.widen_fully();
     complete(&mut history, sources, cluster, style);
     history
 }

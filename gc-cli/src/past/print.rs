@@ -61,6 +61,7 @@ pub(crate) fn ago(Period { earliest_s, latest_s }: Period, now_s: i64) -> String
     let [least, most] = [latest_s, earliest_s].map(|time_s| age((now_s - time_s).max(0)));
     match latest_s - earliest_s <= PRECISE_S || least == most {
         true => format!("{most} ago"),
+        false if earliest_s == 0 => format!("at least {least} ago"),
         false if now_s <= latest_s => format!("at most {most} ago"),
         false => format!("{least} to {most} ago"),
     }
@@ -189,7 +190,7 @@ pub(crate) fn failures(gaps: &BTreeMap<String, Gap>, style: &Style) -> Vec<Strin
 /// An object for scripts. `time` is the latest time at which its deletion can have begun.
 pub(crate) fn to_json(cluster: &Cluster, history: &History, record: &Record) -> Value {
     let Record { id, api_version, uid, .. } = record;
-    let period = history.period(record);
+    let period = history.shown_period(record);
     let resource = cluster.discovery.resources.iter().find(|it| it.group == id.group && it.kind == id.kind);
     json!({
         "apiVersion": api_version, "kind": id.kind, "namespace": id.namespace, "name": id.name, "uid": uid,

@@ -11,7 +11,7 @@ use crate::output::report::Report;
 use crate::output::text::{self, and_more, printable};
 
 /// Without `-o wide`, the table has this many deletions.
-const ROWS_MAX: usize = 12;
+pub(super) const ROWS_MAX: usize = 12;
 /// The same for its width.
 const COLUMNS_MAX: usize = 100;
 /// With fewer columns for the names, the counts are left out.
@@ -39,6 +39,14 @@ pub(crate) fn table(
     table_from(0, cluster, &deletions[..shown], history, out);
     if shown < deletions.len() {
         out.lines("", &format!("{} more are left out; add -n, a type, or -o wide.", deletions.len() - shown));
+    }
+    let members = deletions[..shown].iter().filter(|row| !row.is_name_only()).flat_map(|row| &row.members);
+    let name_only = members.filter(|member| member.is_name_only && !member.is_routine).count();
+    if 0 < name_only {
+        out.lines(
+            "",
+            &format!("For {name_only} of these objects only the name was found, so undo may lack them."),
+        );
     }
     shown
 }
@@ -80,11 +88,11 @@ fn row(number: usize, deletion: &Deletion<'_>, history: &History) -> Vec<String>
         Some(release) => format!("Helm release {release}"),
         None => text::name(&headline.id.kind, &headline.api_version, "", &headline.id.name, ""),
     };
-    let state = if !history.found.records.contains_key(&headline.uid) {
+    let state = if deletion.is_name_only() {
         "name only"
     } else if history.only_in_trash.contains(&headline.uid) {
         "in the trash"
-    } else if deletion.is_recreated() && deletion.lacks_object() {
+    } else if deletion.is_recreated() && deletion.missing().is_some() {
         "partly back"
     } else if deletion.is_recreated() {
         "exists again"

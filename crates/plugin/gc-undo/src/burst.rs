@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::deletion::{Deletion, comes_next};
 use crate::history::History;
-use crate::links::Links;
 use crate::record::Record;
 
 /// A burst has this many namespaces if its objects have a label or a name in common.
@@ -40,7 +39,7 @@ pub(crate) fn gather<'a>(deletions: Vec<Deletion<'a>>, history: &'a History) -> 
         roots.retain(|root| !gathered.contains(&*root.uid));
         rows.push(roots);
     }
-    let links = Links::new(&history.found.records);
+    let links = history.links();
     let mut deletions = Vec::new();
     for roots in rows {
         let Some(&first) = roots.first() else { continue };

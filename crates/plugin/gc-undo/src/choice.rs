@@ -23,7 +23,7 @@ pub(crate) fn sort_by_importance(deletions: &mut [Deletion<'_>]) {
     deletions.sort_by_cached_key(|deletion| {
         // A claim that exists again can have an empty disk.
         let is_settled = deletion.is_recreated() && Storage::among(&deletion.members).is_none();
-        (is_settled, deletion.is_incidental())
+        (deletion.is_name_only(), is_settled, deletion.is_incidental())
     });
 }
 

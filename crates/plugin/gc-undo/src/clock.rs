@@ -6,20 +6,11 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::object::version_of;
-use crate::record::Record;
+use crate::record::{Period, Record};
 
 /// The times of some versions, in seconds since the Unix epoch.
 #[derive(Clone, Debug, Default)]
 pub struct Clock(BTreeMap<u64, i64>);
-
-/// The bounds of an unknown time, in seconds since the Unix epoch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Period {
-    /// 0 if nothing is known.
-    pub earliest_s: i64,
-    /// Never before `earliest_s`.
-    pub latest_s: i64,
-}
 
 impl Clock {
     /// Records when a version was written.
@@ -54,6 +45,9 @@ impl Clock {
 
     /// When the deletion of an object began.
     pub fn deletion(&self, record: &Record, now_s: i64) -> Period {
+        if let Some(period) = record.noted_s {
+            return period;
+        }
         if let Some(time_s) = record.deleted_s {
             return Period { earliest_s: time_s, latest_s: time_s };
         }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use gc_api::Reference;
 
-use crate::clock::{Clock, Period};
+use crate::clock::Clock;
 use crate::links::Links;
-use crate::record::{Record, Records};
+use crate::record::{Period, Record, Records};
 
 /// Two deletions can be of one command, such as `kubectl delete --all`, if they are known to be at most this far apart.
 /// In the quietest cluster, a Lease tells the time every 10 s.
@@ -49,9 +49,15 @@ impl<'a> Deletion<'a> {
         self.roots.iter().all(|root| root.is_recreated)
     }
 
-    /// Whether a root, or a member that no controller derives, has not come back.
-    pub fn lacks_object(&self) -> bool {
-        !self.is_recreated() || self.members.iter().any(|member| !member.is_routine && !member.is_recreated)
+    /// A root, or else a member that no controller derives, that can be taken back and has not come back.
+    pub fn missing(&self) -> Option<&'a Record> {
+        let members = self.members.iter().filter(|member| !member.is_routine);
+        self.roots.iter().chain(members).copied().find(|record| record.is_missing())
+    }
+
+    /// Whether no source has any of its objects.
+    pub fn is_name_only(&self) -> bool {
+        self.members.iter().all(|member| member.is_name_only)
     }
 
     /// Whether it is probably the work of a program, such as a pod of a pipeline, or a namespace without contents.
@@ -120,6 +126,10 @@ const OTHER_WRITES_MAX: u64 = 10;
 
 /// Whether `next` was deleted so soon after `last` that one command can have done both.
 pub(crate) fn comes_next(last: &Record, next: &Record, clock: &Clock, now_s: i64) -> bool {
+    // The versions of the journal's records do not say whether they came before or after the others.
+    if last.noted_s.is_some() != next.noted_s.is_some() {
+        return false;
+    }
     let earlier = clock.deletion(last, now_s);
     let later = clock.deletion(next, now_s);
     // A tenant's clock is coarse, so the versions have to tell. Other clients write between two requests of kubectl.
@@ -137,19 +147,18 @@ pub fn deletions<'a>(
     clock: &Clock,
     now_s: i64,
 ) -> Vec<Deletion<'a>> {
-    group(records, is_wanted, Grouping::ByKind, clock, now_s)
+    group(&Links::new(records), is_wanted, Grouping::ByKind, clock, now_s)
 }
 
 pub(crate) fn group<'a>(
-    records: &'a Records,
+    links: &Links<'a>,
     is_wanted: &dyn Fn(&Record) -> bool,
     grouping: Grouping,
     clock: &Clock,
     now_s: i64,
 ) -> Vec<Deletion<'a>> {
-    let links = Links::new(records);
     let mut batches: Vec<Batch<'_>> = Vec::new();
-    for root in roots(records, &links, is_wanted) {
+    for root in roots(links, is_wanted) {
         // Pipelines delete empty namespaces all day. Such a one must not give its name to cluster-scoped objects.
         let is_empty = root.is_core("Namespace") && was_empty_namespace(root, &links.members([&*root.uid]));
         let recent = batches.iter_mut().rev().take(OPEN_BATCHES_MAX);
@@ -171,13 +180,9 @@ pub(crate) fn group<'a>(
 }
 
 /// The wanted objects that follow no other wanted object, the oldest first.
-fn roots<'a>(
-    records: &'a Records,
-    links: &Links<'a>,
-    is_wanted: &dyn Fn(&Record) -> bool,
-) -> Vec<&'a Record> {
+fn roots<'a>(links: &Links<'a>, is_wanted: &dyn Fn(&Record) -> bool) -> Vec<&'a Record> {
     let mut roots =
-        Vec::from_iter(records.values().filter(|record| record.deleted_by.is_some() && is_wanted(record)));
+        Vec::from_iter(links.records().filter(|record| record.deleted_by.is_some() && is_wanted(record)));
     roots.sort_by_key(|record| record.deleted_by);
     let mut followers = BTreeSet::new();
     for root in &roots {

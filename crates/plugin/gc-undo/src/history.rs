@@ -1,12 +1,11 @@
 //! Collects what the sources know about deletions.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
-use crate::clock::Period;
 use crate::deletion::{Deletion, Grouping, Intent, group};
 use crate::findings::Findings;
-use crate::links::Links;
-use crate::record::Record;
+use crate::links::{Links, Notes};
+use crate::record::{Period, Record};
 use crate::selection::Selection;
 use crate::source::{Answer, Origin, Query, Read, Scope};
 
@@ -30,10 +29,7 @@ pub struct History {
     /// The time of the last answer, in seconds since the Unix epoch.
     pub now_s: i64,
     pub(crate) has_trash: bool,
-    /// The journal's times, by UID.
-    pub(crate) exact_times_s: BTreeMap<String, i64>,
-    /// The objects of which only the journal knows.
-    pub(crate) expired: Option<Box<History>>,
+    pub(crate) notes: Notes,
     searched: Vec<Scope>,
     pending: VecDeque<Read>,
     pinpointed: BTreeSet<String>,
@@ -52,8 +48,7 @@ impl History {
             oldest_version: 0,
             now_s,
             has_trash: false,
-            exact_times_s: BTreeMap::new(),
-            expired: None,
+            notes: Notes::default(),
             searched: Vec::new(),
             pending: VecDeque::new(),
             pinpointed: BTreeSet::new(),
@@ -78,21 +73,32 @@ impl History {
     }
 
     /// Also searches the server for the leaders and followers of the selected objects, which are of other kinds.
-    pub fn widen(&mut self) {
+    pub(crate) fn widen(&mut self) {
+        self.widen_server(false);
+    }
+
+    fn widen_server(&mut self, has_cluster_scoped: bool) {
         if !self.selection.is_narrow() {
             return;
         }
         let roots = self.deletions().into_iter().flat_map(|deletion| deletion.roots);
         let scope = match Vec::from_iter(BTreeSet::from_iter(roots.map(Record::reach)))[..] {
             [] => return,
-            [namespace] => Scope::of_namespace(namespace),
+            [namespace] => Scope { has_cluster_scoped, ..Scope::of_namespace(namespace) },
             _ => Scope::of_namespace(""),
         };
         self.pending.push_back(Read { origin: Origin::Server, query: Query::Deleted(scope) });
     }
 
+    /// Searches both sources for all that a list of everything would count with the selected objects, such as a
+    /// cluster-scoped owner or a volume.
+    pub fn widen_fully(&mut self) {
+        self.widen_server(true);
+        self.widen_in_trash();
+    }
+
     /// Like [`History::widen`], for the trash. It is read only around the newest selected deletion.
-    pub fn widen_in_trash(&mut self) {
+    pub(crate) fn widen_in_trash(&mut self) {
         /// A namespace or an owner can take this long to delete its contents.
         const MARGIN_S: i64 = 600;
         let deletions = self.deletions();
@@ -176,6 +182,21 @@ impl History {
         }
     }
 
+    /// Keeps the deletions of an `earlier` search that the sources have forgotten since, within the selected period.
+    pub fn add_forgotten(&mut self, earlier: Findings) {
+        self.found.clock.merge(earlier.clock);
+        for (uid, mut record) in earlier.records {
+            if record.gone_by.is_some() && self.selection.since_s <= Some(self.period(&record).latest_s) {
+                record.forget();
+                self.found.records.entry(uid).or_insert(record);
+            }
+        }
+    }
+
+    pub(crate) fn links(&self) -> Links<'_> {
+        Links::new(&self.found.records).with_journal(&self.notes)
+    }
+
     /// The selected deletions, the newest first.
     pub fn deletions(&self) -> Vec<Deletion<'_>> {
         self.deletions_with(&|_| true)
@@ -202,26 +223,14 @@ impl History {
                 selection.selects(record) || record.is_superseded() && selection.matches(record);
             is_selected && is_allowed(record) && selection.since_s <= Some(self.period(record).latest_s)
         };
-        let mut deletions = group(&self.found.records, &is_wanted, grouping, &self.found.clock, self.now_s);
+        let mut deletions = group(&self.links(), &is_wanted, grouping, &self.found.clock, self.now_s);
         deletions.retain(|deletion| deletion.roots.iter().any(|root| selection.selects(root)));
         deletions
     }
 
     /// The deletions of the wanted objects, the newest first. Each is what one command can have deleted.
     pub fn deletions_of(&self, is_wanted: &dyn Fn(&Record) -> bool) -> Vec<Deletion<'_>> {
-        group(&self.found.records, is_wanted, Grouping::ByCommand, &self.found.clock, self.now_s)
-    }
-
-    /// For the UID of each deleted object, the first object of its deletion.
-    pub fn roots_by_member(&self) -> BTreeMap<&str, &Record> {
-        let links = Links::new(&self.found.records);
-        let mut roots = BTreeMap::new();
-        for root in self.deletions_of(&|_| true).into_iter().flat_map(|deletion| deletion.roots) {
-            for member in links.members([&*root.uid]) {
-                roots.entry(&*member.uid).or_insert(root);
-            }
-        }
-        roots
+        group(&self.links(), is_wanted, Grouping::ByCommand, &self.found.clock, self.now_s)
     }
 
     /// When the deletion of an object began.

@@ -1,12 +1,11 @@
-//! What the journal of gc-daemon adds to a history: exact times, and the names of objects that no source has any more.
+//! What the journal of gc-daemon adds to a history: causes, exact times, and the names of objects that no source has any
+//! more. `undo` does not read it, and so takes back the same with and without a journal.
 
 use gc_api::Derived;
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::clock::Period;
-use crate::deletion::Deletion;
 use crate::history::History;
-use crate::record::Record;
+use crate::record::{Period, Record};
 
 /// A deletion in the journal.
 #[derive(Clone, Debug, Default)]
@@ -25,33 +24,26 @@ pub struct Noted {
 }
 
 impl History {
-    /// Adds the journal's deletions. They do not change which objects form a deletion, so that `undo` takes back the same
-    /// with and without a journal.
-    pub fn add_journal(&mut self, mut entries: Vec<Noted>) {
-        entries.sort_by_key(|entry| (entry.time_s, !entry.cause.is_empty()));
-        let mut expired = History::new(self.selection.clone(), self.now_s);
-        for (position, entry) in (1..).zip(entries) {
-            let record = entry.to_record(position);
+    /// Adds the journal's deletions. The search has to be complete.
+    pub fn add_journal(&mut self, entries: Vec<Noted>) {
+        for entry in entries {
+            let record = entry.to_record();
             if entry.is_exact {
-                self.exact_times_s.insert(record.uid.clone(), entry.time_s);
+                self.notes.exact_times_s.insert(record.uid.clone(), entry.time_s);
             }
-            if !self.found.records.contains_key(&record.uid) && !self.found.records.contains_key(&entry.cause)
-            {
-                expired.found.records.insert(record.uid.clone(), record);
+            if !entry.cause.is_empty() {
+                self.notes.causes.insert(record.uid.clone(), entry.cause);
+            }
+            if !self.found.records.contains_key(&record.uid) {
+                self.notes.records.insert(record.uid.clone(), record);
             }
         }
-        self.expired = Some(Box::new(expired));
-    }
-
-    /// The deletions of which only the journal knows, and that so cannot be taken back. The newest comes first.
-    pub fn expired_rows(&self, is_wanted: &dyn Fn(&Record) -> bool) -> Vec<Deletion<'_>> {
-        self.expired.as_ref().map(|expired| expired.rows_of(is_wanted)).unwrap_or_default()
     }
 
     /// Like [`History::period`], with the journal's time if that is more exact.
     pub fn shown_period(&self, record: &Record) -> Period {
         let period = self.period(record);
-        match self.exact_times_s.get(&record.uid) {
+        match self.notes.exact_times_s.get(&record.uid) {
             Some(&time_s) if (period.earliest_s..=period.latest_s).contains(&time_s) => {
                 Period { earliest_s: time_s, latest_s: time_s }
             }
@@ -61,21 +53,18 @@ impl History {
 }
 
 impl Noted {
-    /// The journal has no versions, so the `position` in it stands in for one.
-    fn to_record(&self, position: u64) -> Record {
-        let mut object = self.object.clone();
-        if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut)
-            && !self.cause.is_empty()
-        {
-            metadata.insert("ownerReferences".into(), json!([{"uid": self.cause}]));
-        }
-        let mut record = Record::listed(&object, 0);
-        record.deleted_by = Some(position);
-        record.gone_by = (!self.is_terminating).then_some(position);
-        record.deleted_s = Some(self.time_s);
+    fn to_record(&self) -> Record {
+        let mut record = Record::listed(&self.object, 0);
+        record.is_name_only = true;
+        // The journal has no versions, so the time orders these records.
+        record.intact_at = None;
+        record.deleted_by = Some(self.time_s.unsigned_abs());
+        record.gone_by = record.deleted_by.filter(|_| !self.is_terminating);
+        record.noted_s =
+            Some(Period { earliest_s: if self.is_exact { self.time_s } else { 0 }, latest_s: self.time_s });
         // Nothing shows whether a controller had made the object, but with these kinds it usually has.
-        let is_derived =
-            Derived::of(&record.id.group, &record.id.kind, &record.id.name) == Some(Derived::FromController);
+        let derived = Derived::of(&record.id.group, &record.id.kind, &record.id.name);
+        let is_derived = matches!(derived, Some(Derived::FromController | Derived::Lease | Derived::Event));
         record.is_routine |= is_derived || matches!(&*record.id.kind, "Pod" | "Job");
         record
     }

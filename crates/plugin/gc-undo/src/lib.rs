@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+mod account;
 mod burst;
 pub mod cause;
 pub mod caveats;
@@ -29,8 +30,9 @@ mod suggest;
 mod surroundings;
 mod undo;
 
+pub use account::Account;
 pub use choice::{NoChoice, parse_choice};
-pub use clock::{Clock, Period};
+pub use clock::Clock;
 pub use contents::Contents;
 pub use deletion::{Deletion, Intent, deletions};
 pub use findings::{Findings, Gap};
@@ -40,7 +42,7 @@ pub use links::Links;
 pub use listing::ListFiles;
 pub use neighbors::Neighbors;
 pub use object::{has_never_started, is_being_deleted, uid_of, version_of};
-pub use record::{Record, Records};
+pub use record::{Period, Record, Records};
 pub use replay::Replay;
 pub use rescue::LiveStorage;
 pub use selection::Selection;

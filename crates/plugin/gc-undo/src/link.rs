@@ -28,6 +28,8 @@ pub(crate) enum Link {
     Service(String, String),
     /// The custom resource that a label of the follower names.
     Labelled(Reference),
+    /// The UID of the root cause that the journal has observed.
+    Cause(String),
 }
 
 impl Link {
@@ -41,7 +43,7 @@ impl Link {
             | Link::Service(_, word) => Some(word),
             Link::Listed(follower) => Some(&follower.name),
             Link::Claim(_) => Some("PersistentVolume"),
-            Link::Namespace(_) | Link::Labelled(_) => None,
+            Link::Namespace(_) | Link::Labelled(_) | Link::Cause(_) => None,
         }
     }
 }

@@ -5,9 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::link::Link;
 use crate::record::{Record, Records};
 
+/// What a history has from the journal, by UID.
+#[derive(Debug, Default)]
+pub(crate) struct Notes {
+    /// The objects of which only the journal knows.
+    pub(crate) records: Records,
+    /// The UID of each root cause.
+    pub(crate) causes: BTreeMap<String, String>,
+    pub(crate) exact_times_s: BTreeMap<String, i64>,
+}
+
 /// The possible followers of each link.
 pub struct Links<'a> {
     records: &'a Records,
+    /// The objects that only the journal knows.
+    noted: Option<&'a Records>,
     followers: BTreeMap<Link, Vec<&'a Record>>,
 }
 
@@ -33,17 +45,38 @@ impl<'a> Links<'a> {
                 followers.entry(link).or_default().push(record);
             }
         }
-        Links { records, followers }
+        Links { records, noted: None, followers }
+    }
+
+    /// Adds the objects and the causes in the journal.
+    pub(crate) fn with_journal(mut self, notes: &'a Notes) -> Links<'a> {
+        self.noted = Some(&notes.records);
+        for (uid, cause) in &notes.causes {
+            let follower = self.get(uid);
+            self.followers.entry(Link::Cause(cause.clone())).or_default().extend(follower);
+        }
+        self
+    }
+
+    /// The objects of all sources.
+    pub(crate) fn records(&self) -> impl Iterator<Item = &'a Record> {
+        self.records.values().chain(self.noted.into_iter().flat_map(Records::values))
+    }
+
+    fn get(&self, uid: &str) -> Option<&'a Record> {
+        self.records.get(uid).or_else(|| self.noted?.get(uid))
     }
 
     /// The objects with the UIDs `roots`, and those that went or are about to go with them, sorted by UID.
     pub fn members<'r>(&self, roots: impl IntoIterator<Item = &'r str>) -> Vec<&'a Record> {
-        let mut open: Vec<&Record> = roots.into_iter().filter_map(|uid| self.records.get(uid)).collect();
+        let mut open: Vec<&Record> = roots.into_iter().filter_map(|uid| self.get(uid)).collect();
         let mut members = BTreeMap::new();
         while let Some(leader) = open.pop() {
             if members.insert(&leader.uid, leader).is_some() {
                 continue;
             }
+            // The journal has seen the order of events itself.
+            open.extend(self.of(&Link::Cause(leader.uid.clone())));
             // An owner that was not read may be gone.
             let stays = |uid: &String| {
                 !members.contains_key(uid)
@@ -94,7 +127,12 @@ fn follows(follower: &Record, link: &Link, leader: &Record) -> bool {
     let leader_waits = match link {
         Link::Namespace(_) | Link::Release(..) | Link::Records(..) | Link::Listed(_) => true,
         Link::Kind(group, kind) => (group, kind) == (&follower.id.group, &follower.id.kind),
-        Link::Owner(_) | Link::Claim(_) | Link::Account(_) | Link::Service(..) | Link::Labelled(_) => false,
+        Link::Owner(_)
+        | Link::Claim(_)
+        | Link::Account(_)
+        | Link::Service(..)
+        | Link::Labelled(_)
+        | Link::Cause(_) => false,
     };
     // A later object of the same name gives its claims the same label.
     let is_of_successor = matches!(link, Link::Labelled(_))

@@ -27,12 +27,8 @@ pub struct ListFiles {
 }
 
 impl History {
-    /// [`History::deletions_of`] as the rows of a list: the most important comes first, and a burst has one row.
-    pub fn rows_of(&self, is_wanted: &dyn Fn(&Record) -> bool) -> Vec<Deletion<'_>> {
-        self.to_rows(self.deletions_of(is_wanted))
-    }
-
-    fn to_rows<'a>(&'a self, deletions: Vec<Deletion<'a>>) -> Vec<Deletion<'a>> {
+    /// The most important comes first, and a burst has one row.
+    pub(crate) fn to_rows<'a>(&'a self, deletions: Vec<Deletion<'a>>) -> Vec<Deletion<'a>> {
         let mut rows = burst::gather(deletions, self);
         sort_by_importance(&mut rows);
         rows

@@ -8,11 +8,11 @@ use gc_api::Reference;
 use gc_deployers::Deployer;
 use serde_json::Value;
 
-use crate::clock::Period;
 use crate::contents::Contents;
 use crate::deletion::are_close;
 use crate::history::History;
 use crate::links::Links;
+use crate::record::Period;
 use crate::record::Record;
 use crate::source::{Brief, Scope, Wanted};
 

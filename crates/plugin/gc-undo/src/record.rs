@@ -13,6 +13,15 @@ use crate::link::{self, Link, Owner};
 use crate::object::{is_being_deleted, is_uninstalled, revive, version_of};
 use crate::routine::{is_incidental, is_routine};
 
+/// The bounds of an unknown time, in seconds since the Unix epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Period {
+    /// 0 if nothing is known.
+    pub earliest_s: i64,
+    /// Never before `earliest_s`.
+    pub latest_s: i64,
+}
+
 /// Records by their UIDs.
 pub type Records = BTreeMap<String, Record>;
 
@@ -41,6 +50,10 @@ pub struct Record {
     pub release: Option<String>,
     /// Between these two times, in seconds since the Unix epoch, a trash has seen its deletion begin.
     pub trashed_s: Option<(i64, i64)>,
+    /// Whether no source that was searched has the object any more, so that it cannot be taken back.
+    pub is_name_only: bool,
+    /// When it was deleted, if only the journal knows it. Its versions are then no resourceVersions.
+    pub(crate) noted_s: Option<Period>,
     /// Whether its deletion is probably the work of a program, and not of a person.
     pub(crate) is_incidental: bool,
     pub(crate) created_s: Option<i64>,
@@ -73,6 +86,8 @@ impl Record {
             is_incidental: is_incidental(object),
             release: None,
             trashed_s: None,
+            is_name_only: false,
+            noted_s: None,
             created_s: object.created_s(),
             created_at: None,
             deleted_s: None,
@@ -164,6 +179,26 @@ impl Record {
     /// Its API version, kind, name and UID.
     pub fn object_id(&self) -> ObjectId {
         ObjectId::new(&self.api_version, &self.id.kind, &self.id.namespace, &self.id.name, &self.uid)
+    }
+
+    /// Makes this the record of an object that its source has forgotten. A cluster deletes too many routine ones to keep.
+    pub(crate) fn forget(&mut self) {
+        self.is_name_only = true;
+        self.json.take_if(|_| self.is_routine);
+    }
+
+    /// Whether its metadata does not show what it takes along, why it went, or whether that is routine.
+    pub fn needs_contents(&self) -> bool {
+        match (&*self.id.group, &*self.id.kind) {
+            ("", "PersistentVolumeClaim" | "PersistentVolume") => true,
+            ("", "Pod") | ("batch", "Job") => !self.is_routine,
+            (group, _) => self.release.is_some() || self.is_definition() || !is_built_in(group),
+        }
+    }
+
+    /// Whether it can be taken back, and no other object has its name.
+    pub fn is_missing(&self) -> bool {
+        !self.is_name_only && !self.is_recreated
     }
 
     /// Whether more than the metadata was read.

@@ -28,7 +28,7 @@ fn cause(events: &[(&str, Value)], now: &OwnerState, journal: Option<JournalClue
     let mut history = History::new(Selection::default(), 1_800_000_000);
     history.found.records = replay.finish().0;
     let mut clues = match history.found.records.get("it") {
-        Some(record) => Clues::of(&history, record, history.roots_by_member()["it"]),
+        Some(record) => Clues::of(&history, record, history.account(&|_| true).root_of("it").unwrap()),
         None => Clues::default(),
     };
     if let Some(journal) = journal {

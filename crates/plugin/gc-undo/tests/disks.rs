@@ -1,9 +1,9 @@
 //! What has become of a disk, and what has to happen before its claim can go.
 
 use gc_graph::{Coordinate, Uid};
-use gc_journal::journal::{DeletedVolume, Fate};
+use gc_journal::journal::{DeletedVolume, Disk, DiskState, Fate, Risk, Volumes};
 use gc_loss::volume::Volume;
-use gc_undo::disk_state::{DiskState, Risk};
+use gc_undo::disk_state::Stakes;
 use gc_undo::disks::{Release, companions};
 use gc_undo::{History, Replay, Selection};
 use serde_json::{Value, json};
@@ -46,6 +46,13 @@ fn history(deleted: &[Value]) -> History {
     history
 }
 
+/// `live` is `None` if the volumes cannot be listed.
+fn judge(item: DeletedVolume, history: &History, live: Option<&[Volume<'_>]>) -> Disk {
+    let mut noted = Volumes::default();
+    noted.extend([item]);
+    Stakes::new(history, &[], noted).into_volumes(&[]).judge(live, 0, &mut |_| None).remove(0)
+}
+
 #[test]
 fn live_volume_shows_the_state_of_its_disk() {
     for (fate, object, state, risk) in [
@@ -54,10 +61,20 @@ fn live_volume_shows_the_state_of_its_disk() {
         (Fate::VolumeRemains, volume("Retain", "old"), DiskState::Retained, Risk::None),
         (Fate::VolumeRemains, volume("Delete", "new"), DiskState::Taken, Risk::None),
     ] {
-        let volume = Volume::new(&object);
-        let found = DiskState::with_volume(&item(fate), &volume, 0, || None);
-        assert_eq!((found.risk(Some(&volume)), found), (risk, state));
+        let found = judge(item(fate), &history(&[]), Some(&[Volume::new(&object)]));
+        assert_eq!((found.risk, found.state), (risk, state));
     }
+}
+
+#[test]
+fn retain_does_not_keep_a_shared_disk() {
+    let mut other = volume("Delete", "other");
+    other["metadata"] = json!({"name": "twin", "uid": "twin"});
+    other["spec"]["claimRef"]["name"] = "copy".into();
+    let own = volume("Retain", "old");
+    let found =
+        judge(item(Fate::ClaimTerminating), &history(&[]), Some(&[Volume::new(&own), Volume::new(&other)]));
+    assert_eq!(found.description, "retained, but its data can go with persistentvolume/twin");
 }
 
 #[test]
@@ -70,7 +87,9 @@ fn last_policy_tells_whether_a_disk_stays() {
         (Fate::ClaimTerminating, vec![], true, DiskState::NoVolume, false),
         (Fate::ClaimTerminating, vec![], false, DiskState::Unknown, true),
     ] {
-        let found = DiskState::without_volume(&item(fate), &history(&deleted), is_listed);
+        let mut item = item(fate);
+        item.volume.take_if(|_| fate == Fate::ClaimTerminating);
+        let found = judge(item, &history(&deleted), is_listed.then_some(&[])).state;
         assert_eq!((found.may_wait_for_undo(), found), (waits, state));
     }
 }

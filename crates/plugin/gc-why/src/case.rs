@@ -6,6 +6,7 @@ use serde_json::Value;
 use crate::controller::{Controller, find_controller};
 use crate::facts::{Facts, Group, Holders, Owners};
 use crate::finding::{Cause, Evidence, Finding, Resort, State, Step};
+use crate::marks::VOLUME_CONTROLLER_FINALIZER;
 use crate::signs::message::{Message, Source, Weight, heaviest};
 use crate::signs::{events, logs};
 use crate::time::REACTION_S;
@@ -118,6 +119,12 @@ impl<'a> Case<'a> {
         finding.note(Evidence::Controller(controller.identity().into()));
         let is_relevant = |event: &Value| controller.may_have_reported(finalizer, &first, event);
         finding.quote_signs_if(facts, sample, &is_relevant);
+        // Only the volume controller writes the status of a volume. The note about the volume quotes it.
+        if first.is("", "PersistentVolume") && finalizer != VOLUME_CONTROLLER_FINALIZER {
+            finding.evidence.retain(|it| {
+                !matches!(it, Evidence::Message { message: Message { source: Source::Field(_), .. }, .. })
+            });
+        }
         if let Some(container) = &controller.standing.container {
             finding.quote_log(
                 facts,

@@ -92,9 +92,12 @@ fn terminating(facts: &Facts, object: &Value) -> (Verdict, Vec<Finding>) {
     findings.sort_by_key(|it| (!it.cause.refuses_updates(), it.outlook != Outlook::Stuck));
     let mut note = Finding::new(Cause::About, vec![id.clone()]);
     note.quote_signs(facts, &[object]);
-    note.evidence
-        .retain(|it| !matches!(it, Evidence::Message { message, .. } if is_repeated(message, &findings)));
-    findings.extend(about(facts, &id, note));
+    let mut more = about(facts, &id, note);
+    if let Some(note) = more.last_mut() {
+        note.evidence
+            .retain(|it| !matches!(it, Evidence::Message { message, .. } if is_repeated(message, &findings)));
+    }
+    findings.extend(more);
     (Verdict::Terminating { since_s: object.deleted_s().unwrap_or(facts.now_s()), outlook }, findings)
 }
 

@@ -93,6 +93,25 @@ pub(crate) enum Fate {
 }
 
 impl Diagnosis {
+    /// For a volume, the error in which its CSI driver says that something does not exist. That is no proof: the driver
+    /// can mean the node, or look in the wrong account.
+    pub(crate) fn absent_disk_error(&self) -> Option<&str> {
+        if !self.object.is("", "PersistentVolume") {
+            return None;
+        }
+        // A pod has other volumes too, whose errors do not count.
+        let mut errors = self.causes.iter().chain(&self.notes).flat_map(|finding| {
+            finding.evidence.iter().filter_map(|evidence| match evidence {
+                Evidence::Message { message, objects } => {
+                    let is_of_pod = finding.objects.iter().chain(objects).any(|id| id.is("", "Pod"));
+                    (!is_of_pod || message.text.contains(&self.object.name)).then_some(&*message.text)
+                }
+                _ => None,
+            })
+        });
+        errors.find(|text| text.contains("code = NotFound"))
+    }
+
     pub(crate) fn new(
         object: &ObjectId,
         name: &str,

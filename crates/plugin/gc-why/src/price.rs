@@ -59,7 +59,16 @@ pub(crate) fn add(facts: &Facts, mut diagnosis: Diagnosis, object: Option<&Value
             add_price(facts, finding, price, pending);
         }
     }
-    let data = pending.map(|losses| without_destroyed(facts, marking_trash(losses.clone(), &in_trash)));
+    let mut data = pending.map(|losses| without_destroyed(facts, marking_trash(losses.clone(), &in_trash)));
+    if diagnosis.absent_disk_error().is_some() {
+        for loss in data
+            .iter_mut()
+            .flat_map(|data| &mut data.losses)
+            .filter(|loss| loss.object.uid == diagnosis.object.uid)
+        {
+            loss.doubt = Some("if the disk still exists".into());
+        }
+    }
     Diagnosis { data: data.filter(is_worth_naming), ..diagnosis }
 }
 

@@ -106,12 +106,30 @@ impl Past {
             is_silent = false;
             replay.apply(kind, &object);
         });
-        let (records, clock) = replay.finish();
+        let (mut records, clock) = replay.finish();
+        let start = start.filter(|_| !place.skips_contents || self.add_contents(place, &mut records));
         let replayed = Replayed { records, clock, start, is_silent, count, written };
         if is_definitions && place.except.is_empty() && start.is_some() {
             *lock(&self.replayed_definitions) = Some(replayed.clone());
         }
         replayed
+    }
+
+    /// Replays the deletions again for which metadata is not enough. Returns false if one is not found again.
+    fn add_contents(&self, place: Place<'_>, records: &mut Records) -> bool {
+        let mut wanted = records.extract_if(.., |_, record| record.needs_contents()).collect::<Records>();
+        let Some(from) = wanted.values().map(Record::before).min() else { return true };
+        let last = wanted.values().filter_map(|record| record.deleted_by).max().unwrap_or(from);
+        let span = Span { from, oldest: &|| self.oldest(), written: last, now: last };
+        self.replay(Place { skips_contents: false, ..place }, span, &mut |kind, object| {
+            if (kind == "DELETED" || is_being_deleted(&object))
+                && let Some(mut record) = wanted.remove(object.uid())
+            {
+                record.set_object(&object);
+                records.insert(record.uid.clone(), record);
+            }
+        });
+        wanted.is_empty()
     }
 
     /// Adds the objects whose deletion began before the watch, and has not finished.

@@ -40,6 +40,8 @@ pub struct Place<'a> {
     pub(crate) defined_until: Option<u64>,
     /// How many of its versions may be listed at once.
     pub(crate) lists_max: usize,
+    /// Whether deleted objects are read whole only if their metadata does not say enough.
+    pub(crate) skips_contents: bool,
 }
 
 impl<'a> Place<'a> {
@@ -52,6 +54,7 @@ impl<'a> Place<'a> {
             except: "",
             defined_until: None,
             lists_max: 1,
+            skips_contents: false,
         }
     }
 
@@ -90,6 +93,7 @@ pub struct Past {
     /// Whether watches were seen to reach API servers whose caches begin at different versions.
     has_several_caches: OnceLock<bool>,
     pub(crate) has_read_clock: AtomicBool,
+    pub(crate) skips_contents: AtomicBool,
     /// The paths of the places that had no object just before a deletion.
     pub(crate) empty: Mutex<BTreeSet<String>>,
     pub(crate) unused: Mutex<BTreeSet<String>>,
@@ -155,6 +159,7 @@ impl Past {
             newest,
             has_several_caches: OnceLock::new(),
             has_read_clock: AtomicBool::new(false),
+            skips_contents: AtomicBool::new(false),
             empty: Mutex::default(),
             unused: Mutex::default(),
             replayed_definitions: Mutex::default(),
@@ -202,6 +207,12 @@ impl Past {
     /// Saves the requests that find out at which times objects were deleted.
     pub fn skip_clock(&self) {
         self.has_read_clock.store(true, Ordering::Relaxed);
+    }
+
+    /// For a caller that only lists deletions. A search of all kinds then has only the metadata of most objects, so its
+    /// records must not be saved or restored.
+    pub fn skip_contents(&self) {
+        self.skips_contents.store(true, Ordering::Relaxed);
     }
 
     /// Every resource in a namespace, or in the whole cluster if that is empty.
@@ -259,7 +270,7 @@ impl Past {
         Watch {
             client: &self.client,
             resource: place.resource,
-            query: place.query(None, false),
+            query: place.query(None, place.skips_contents),
             tries: &tries,
         }
         .replay(span, sink)

@@ -66,7 +66,10 @@ impl Past {
             }
             let needless = places.iter().map(|place| needless_names(place, scope));
             let selectors = Vec::from_iter(needless.map(|names| ListQuery::fields_without(&names)));
+            let skips_contents = self.skips_contents.load(Ordering::Relaxed) && scope.kinds.is_empty();
             for (place, selector) in places.iter_mut().zip(&selectors) {
+                // The last version of a volume says whether its disk was kept, and can come long after its deletion.
+                place.skips_contents = skips_contents && place.resource.kind != "PersistentVolume";
                 place.except = selector;
             }
             let mut scan = self.search([places, homes].concat());

@@ -19,6 +19,7 @@ const DELAY_MAX: Duration = Duration::from_millis(1_500);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// How often a watch starts again because a busy cache has moved on, or a new one is not ready.
 const RESTARTS_MAX: u32 = 8;
+const ACCEPT_METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json";
 const PAUSE: Duration = Duration::from_millis(300);
 
 /// The watch of some objects.
@@ -173,7 +174,8 @@ impl Watch<'_> {
         let collection = self.resource.path(self.query.namespace, "");
         let name = self.query.selector_parameters();
         let path = format!("{collection}?watch=1&timeoutSeconds={timeout_s}&resourceVersion={seen}{name}");
-        let mut stream = match self.client.open_watch(&path, "application/json", RESPONSE_TIMEOUT) {
+        let accept = if self.query.is_metadata_enough { ACCEPT_METADATA } else { "application/json" };
+        let mut stream = match self.client.open_watch(&path, accept, RESPONSE_TIMEOUT) {
             Ok(stream) => BufReader::new(stream),
             Err(error) => return refusal(error),
         };
@@ -183,13 +185,19 @@ impl Watch<'_> {
                 request: format!("GET {path}"),
                 cause: cause.to_string(),
             })?;
-            let object = event.get_mut("object").map(Value::take).unwrap_or_default();
+            let mut object = event.get_mut("object").map(Value::take).unwrap_or_default();
             if event["type"] == "ERROR" {
                 // A connection is used again only if its response was read to the end. Another try needs a new one.
                 if (self.tries)() == 1 {
                     let _ = io::copy(&mut stream, &mut io::sink());
                 }
                 return refusal(watch_error(&object.to_string()));
+            }
+            if object["kind"] == "PartialObjectMetadata" {
+                object["apiVersion"] = self.resource.api_version().into();
+                object["kind"] = self.resource.kind.as_str().into();
+                // These are most of the metadata, and say nothing about a deletion.
+                object.pointer_mut("/metadata/managedFields").map(Value::take);
             }
             *seen = version_of(&object).max(*seen);
             if let Some(kind @ ("ADDED" | "MODIFIED" | "DELETED")) = event["type"].as_str() {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_client::Request;
-use gc_undo::Gap;
+use gc_undo::{Gap, Record};
 use serde_json::Value;
 
 use crate::census::Named;
@@ -35,14 +35,23 @@ impl Past {
             vec![place]
         };
         let uids: BTreeSet<&str> = wanted.iter().map(|named| &*named.uid).collect();
+        let mut unread = Vec::new();
         for list in lists {
-            self.list(list, version, false, &mut |object| {
-                if uids.contains(object.uid()) {
-                    sink(&object);
+            self.list(list, version, place.skips_contents, &mut |object| {
+                if !uids.contains(object.uid()) {
+                    return;
+                }
+                match place.skips_contents.then(|| Record::listed(&object, 0)).filter(Record::needs_contents)
+                {
+                    Some(record) => unread.push(Named::of_record(&record)),
+                    None => sink(&object),
                 }
             })?;
         }
-        Ok(())
+        if unread.is_empty() {
+            return Ok(());
+        }
+        self.read_whole(Place { skips_contents: false, ..place }, version, &unread, sink)
     }
 
     /// The records of releases that Helm has begun to uninstall. Only a label shows that.

@@ -23,6 +23,7 @@ mod request;
 mod routes;
 mod server;
 mod socket;
+mod storage_probe;
 mod trash;
 mod verbosity;
 

@@ -80,14 +80,11 @@ pub(crate) fn data(path: &str, query: &Query, pages: &Pages, viewer: &Viewer<'_>
                             && may_list("persistentvolumeclaims", namespace)
                     };
                     // An observer of one namespace runs with the rights of a tenant.
-                    if may_list("persistentvolumes", "")
-                        && pages.watched_namespace.is_empty()
-                        && let Some(client) = &pages.client
-                    {
-                        match volumes::present_state(found.volumes, client, pages, &is_wanted) {
-                            Some(volumes) => deletions["volumes"] = volumes,
-                            None => deletions["volumes"]["isUnread"] = true.into(),
-                        }
+                    let may_read = may_list("persistentvolumes", "") && pages.watched_namespace.is_empty();
+                    let client = pages.client.as_ref().filter(|_| may_read);
+                    if is_whole || !found.volumes.items.is_empty() {
+                        deletions["volumes"] =
+                            volumes::present_state(found.volumes, client, pages, &is_wanted);
                     }
                     commands::add_undo(&mut deletions);
                     mark_recreated(&mut deletions, pages);
@@ -151,6 +148,12 @@ impl View<'_> {
         let mut holds = HoldFilter::default();
         holds.namespace = self.namespace;
         let mut status = json!(Status::filtered(&self.pages.sources, self.pages.lease.as_ref(), &holds));
+        if status["notReady"] == ""
+            && let Some(client) = &self.pages.client
+            && !self.pages.storage.is_readable(client, &self.pages.watched_namespace)
+        {
+            status["notReady"] = "the API server does not answer a read from its storage".into();
+        }
         if let Some(fields) = status.as_object_mut().filter(|_| !self.viewer.may_get("/status")) {
             for (name, field) in fields {
                 match name.as_str() {
@@ -177,6 +180,7 @@ impl View<'_> {
         // `kubectl gc ui` sets this value for the dry run in its own process.
         status["isInPlugin"] = self.pages.is_in_plugin.into();
         status["cluster"] = self.pages.cluster.as_str().into();
+        status["mayListAll"] = self.viewer.may_list_all().into();
         status["namespaceGap"] = self.namespace_gap().into();
         commands::add_general(&mut status);
         status

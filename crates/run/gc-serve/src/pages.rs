@@ -10,6 +10,8 @@ use gc_telemetry::metrics::Metrics;
 use gc_telemetry::sources::Sources;
 use gc_threads::lock;
 
+use crate::storage_probe::StorageProbe;
+
 /// The number of pages that are served concurrently, not counting health checks. This is enough for a scraper and two
 /// users. The limit bounds memory, because each dump of a large graph can take hundreds of megabytes.
 pub(crate) const PAGES_MAX: usize = 4;
@@ -47,6 +49,7 @@ pub struct Pages {
     pub(crate) watched_namespace: String,
     /// Reads until when a volume is kept. Another instance may be the one that keeps it.
     pub(crate) client: Option<Client>,
+    pub(crate) storage: Arc<StorageProbe>,
     /// The value of `--trash-dir`.
     pub(crate) trash: Option<PathBuf>,
 }
@@ -76,6 +79,7 @@ impl Pages {
             cluster,
             watched_namespace: String::new(),
             client: None,
+            storage: Arc::default(),
             trash: None,
         }
     }

@@ -3,6 +3,8 @@
 mod flags;
 mod objects;
 
+use std::collections::BTreeSet;
+
 use gc_api::ObjectExt;
 use gc_journal::journal::Deletions;
 use gc_print::{Command, age};
@@ -13,7 +15,7 @@ pub(crate) use self::flags::Flags;
 use self::objects::Objects;
 use crate::args::Format;
 use crate::cluster::connection::Connection;
-use crate::cluster::daemon::Daemon;
+use crate::cluster::daemon::{self, Daemon};
 use crate::cluster::port_forward::PortForward;
 use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
@@ -21,7 +23,7 @@ use crate::output::json::time;
 use crate::output::report::Report;
 use crate::past::disks::Disks;
 use crate::past::explain::{self, Explained};
-use crate::past::{self, Sources, journal, print};
+use crate::past::{self, Sources, causes, journal, print};
 
 /// Prints the deletions that `flags` select. A past deletion needs no attention, so the result is never true.
 pub(crate) fn run(
@@ -30,12 +32,11 @@ pub(crate) fn run(
     connection: &Connection,
     out: &mut Report<'_>,
 ) -> Result<bool, Failure> {
-    let (noted, journal_gaps) = match read_journal(cluster, flags, connection)? {
-        Ok(noted) => {
-            let gaps = journal::gaps(&noted, !flags.because.is_empty());
-            (Some(noted), gaps)
-        }
-        Err(reason) => (None, vec![format!("The journal of gc-daemon was not read: {reason}")]),
+    let journal = read_journal(cluster, flags, connection)?;
+    let noted = journal.as_ref().ok().map(|journal| &journal.deletions);
+    let journal_gaps = match &journal {
+        Ok(journal) => journal::gaps(&journal.deletions, !flags.because.is_empty()),
+        Err(reason) => vec![format!("The journal of gc-daemon was not read: {reason}")],
     };
     let causes = flags.causes(cluster);
     let shown = flags.shown(cluster);
@@ -59,43 +60,66 @@ pub(crate) fn run(
         }
     };
     caveats.of_journal = journal_gaps;
-    history.add_journal(noted.as_ref().map(journal::entries).unwrap_or_default());
+    history.add_journal(noted.map(journal::entries).unwrap_or_default());
+    // The journal has applied the filters itself, also for a type that is no longer served.
+    let selected = BTreeSet::from_iter(noted.iter().flat_map(|noted| &noted.objects).map(|it| &*it.uid));
+    let is_shown = |record: &Record| match record.is_name_only {
+        _ if flags.words.is_empty() => true,
+        true => selected.contains(&*record.uid),
+        false => shown.selects(record),
+    };
+    let is_named = !flags.type_and_name().1.is_empty();
+    let mut clues = noted.map(causes::of_list).unwrap_or_default();
+    if let Ok(Journal { daemon, deletions }) = &journal
+        && !flags.words.is_empty()
+    {
+        let uids = Vec::from_iter(deletions.objects.iter().rev().map(|object| object.uid.clone()));
+        journal::add_cascades(cluster, daemon, &mut history, &uids)?;
+        // The whole entry has the owners, from which `why` takes the cause too.
+        if let Some(newest) = deletions.objects.last().filter(|_| is_named) {
+            let entries: Vec<_> = daemon.get(&daemon::path("/debug/journal", &[("uid", &newest.uid)]))?;
+            clues.extend(
+                journal::deletion_among(&entries)
+                    .map(|entry| (&*newest.uid, causes::of_entry(cluster, entry))),
+            );
+        }
+    }
 
-    let is_shown = |record: &Record| flags.words.is_empty() || shown.selects(record);
-    let mut rows = history.rows_of(&|record| {
+    let is_wanted = |record: &Record| {
+        if record.is_name_only {
+            return flags.is_narrow() || !record.is_routine;
+        }
         let is_asked_for = !flags.words.is_empty() && flags.because.is_empty() && is_shown(record);
         shown.since_s <= Some(history.period(record).latest_s)
             && (is_asked_for || history.selection.selects(record))
-    });
-    rows.retain(|row| row.members.iter().any(|member| is_shown(member)));
+    };
+    // What went at the same time as a selected object must not get into its row.
+    let wanted = history.account(&is_wanted);
+    let rows = history.account(&|root| wanted.cascade(root).iter().any(|member| is_shown(member))).rows;
+    let everything = history.account(&|_| true);
     // A complete journal knows better whether a dependent went because of its owner, or only after it.
     let is_complete = caveats.of_journal.is_empty();
-    let has_all_dependents =
-        is_complete && noted.as_ref().is_some_and(|it| !it.objects.is_empty()) && !flags.because.is_empty();
-    let is_listed = |record: &Record| {
-        let is_left_to_journal =
-            has_all_dependents && record.object().is_some_and(|it| !it.owners().is_empty());
-        is_shown(record) && !is_left_to_journal
+    let has_all_dependents = is_complete && !selected.is_empty() && !flags.because.is_empty();
+    let is_left_to_journal = |record: &Record| {
+        record.is_name_only || has_all_dependents && record.object().is_some_and(|it| !it.owners().is_empty())
     };
-    let mut objects = Objects::merge(cluster, &history, &rows, &is_listed, noted.as_ref());
     let members = Vec::from_iter(rows.iter().flat_map(|row| &row.members).copied().filter(|it| is_shown(it)));
-    let volumes = noted.as_ref().map(|noted| noted.volumes.clone()).unwrap_or_default();
+    let listed = members.iter().copied().filter(|member| !is_left_to_journal(member)).collect();
+    let mut objects = Objects::merge(cluster, &history, &everything, listed, noted);
+    let volumes = noted.map(|noted| noted.volumes.clone()).unwrap_or_default();
     let whole_namespace = (!flags.is_narrow()).then_some(&*shown.namespace);
     let disks = Disks::read(cluster, &history, &members, volumes, whole_namespace, out.style);
 
     // One named object gets its cause, whatever that is.
-    let is_named = !flags.type_and_name().1.is_empty();
-    let mut firsts = if is_named { members } else { explain::first_objects(&history, &rows) };
-    let expired = history.expired_rows(&|record| flags.is_narrow() || !record.is_routine);
-    firsts.extend(expired.iter().flat_map(|row| &row.roots));
-    let explained = explain::explain(cluster, &history, firsts, noted.as_ref());
+    let firsts = if is_named { members } else { explain::first_objects(&history, &rows) };
+    let explained = explain::explain(cluster, &history, &everything, firsts, &clues);
 
     let mut gaps = caveats.all();
     if out.format == Format::Text {
         if !out.style.is_wide && !objects.all.is_empty() {
             gaps = vec![caveats.in_one_line(&history)];
         }
-        write(cluster, flags, &Found { history: &history, rows, expired, explained, objects, disks }, out);
+        write(cluster, flags, &Found { history: &history, rows, explained, objects, disks }, out);
     } else {
         gaps.retain(|_| !is_complete);
         objects.add_explanations(&explained);
@@ -146,11 +170,14 @@ impl Caveats {
 struct Found<'a> {
     history: &'a History,
     rows: Vec<Deletion<'a>>,
-    /// The deletions of which only the journal knows.
-    expired: Vec<Deletion<'a>>,
     explained: Vec<Explained<'a>>,
     objects: Objects,
     disks: Disks,
+}
+
+struct Journal {
+    daemon: Daemon,
+    deletions: Deletions,
 }
 
 /// The inner error says why there is no journal. One that `--daemon` names has to answer.
@@ -158,7 +185,7 @@ fn read_journal(
     cluster: &ClusterView,
     flags: &Flags,
     connection: &Connection,
-) -> Result<Result<Deletions, String>, Failure> {
+) -> Result<Result<Journal, String>, Failure> {
     let filters = flags.filters(cluster)?;
     let daemon = match flags.daemon() {
         Some(url) => Daemon::new(url)?,
@@ -173,17 +200,18 @@ fn read_journal(
             Ok(Err("this instance runs no garbage collector".into()))
         }
         Err(failure) if flags.daemon().is_some() => Err(failure),
-        read => Ok(read.map_err(|failure| failure.to_string())),
+        read => {
+            Ok(read.map(|deletions| Journal { daemon, deletions }).map_err(|failure| failure.to_string()))
+        }
     }
 }
 
 fn write(cluster: &Cluster, flags: &Flags, found: &Found<'_>, out: &mut Report<'_>) {
-    let Found { history, rows, expired, explained, objects, disks } = found;
+    let Found { history, rows, explained, objects, disks } = found;
     let is_named = !flags.type_and_name().1.is_empty();
-    let can_undo = rows.iter().any(Deletion::lacks_object) || disks.can_be_saved();
-    let rows = [&rows[..], expired].concat();
+    let can_undo = rows.iter().any(|row| row.missing().is_some()) || disks.can_be_saved();
     if !rows.is_empty() {
-        past::table(cluster, &rows, history, out);
+        past::table(cluster, rows, history, out);
     } else if objects.all.is_empty() {
         out.lines("", &format!("Found no such deletion in the recent past ({}).", cluster.server));
     } else if !out.style.is_wide {
@@ -192,8 +220,7 @@ fn write(cluster: &Cluster, flags: &Flags, found: &Found<'_>, out: &mut Report<'
     if flags.is_narrow() || out.style.is_wide {
         objects.write(cluster.searched_namespace(), out);
     }
-    let worth_telling =
-        explained.iter().filter(|it| is_named && it.record.has_object() || it.cause.is_wrong_reference());
+    let worth_telling = explained.iter().filter(|it| is_named || it.cause.is_wrong_reference());
     explain::write(&Vec::from_iter(worth_telling), out);
     if !flags.because.is_empty() || is_named || out.style.is_wide {
         objects.write_causes(explained, out);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use gc_api::json::Json;
 use gc_journal::journal::Deletions;
 use gc_print::{Block, Cell};
-use gc_undo::{Deletion, History, Links, Record};
+use gc_undo::{Account, History, Record};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
@@ -24,30 +24,28 @@ pub(super) struct Objects {
 }
 
 impl Objects {
+    /// `members` are the objects of the history that are listed. `everything` has all its deletions.
     pub(super) fn merge(
         cluster: &Cluster,
         history: &History,
-        rows: &[Deletion<'_>],
-        is_shown: &dyn Fn(&Record) -> bool,
+        everything: &Account<'_>,
+        mut members: Vec<&Record>,
         noted: Option<&Deletions>,
     ) -> Objects {
-        let links = Links::new(&history.found.records);
-        let mut roots = Vec::from_iter(rows.iter().flat_map(|row| &row.roots));
-        roots.sort_by_key(|root| root.deleted_by);
-        let mut members = BTreeMap::new();
-        for root in &roots {
-            for member in links.members([&*root.uid]).into_iter().filter(|member| is_shown(member)) {
-                let mut fields = print::to_json(cluster, history, member);
-                fields["cause"] = if member.uid == root.uid { "" } else { &root.uid }.into();
-                members.entry((member.deleted_by, &member.uid)).or_insert(fields);
-            }
-        }
+        members.sort_by_key(|member| (member.deleted_by, &member.uid));
         let mut all = Vec::from_iter(noted.iter().flat_map(|noted| &noted.objects).map(|it| json!(it)));
-        complete(&mut all, members.into_values());
+        complete(&mut all, members.iter().map(|member| print::to_json(cluster, history, member)));
         all.sort_by_cached_key(|object| object.time_s("time"));
+        let mut roots = BTreeMap::new();
+        for object in &mut all {
+            let root = everything.root_of(object.text("uid")).filter(|root| object["uid"] != root.uid);
+            // Only the journal names an owner that it has never seen.
+            object["cause"] = root.map_or(object.text("cause"), |root| &root.uid).into();
+            roots.extend(root.map(|root| ((root.deleted_by, &root.uid), root)));
+        }
 
         let mut causes = Vec::from_iter(noted.iter().flat_map(|noted| &noted.causes).map(|it| json!(it)));
-        complete(&mut causes, roots.iter().map(|root| print::to_json(cluster, history, root)));
+        complete(&mut causes, roots.values().map(|root| print::to_json(cluster, history, root)));
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         for object in &all {
             *counts.entry(object.text("cause")).or_default() += 1;

@@ -66,6 +66,9 @@ pub(crate) fn preview(
     } else if !request.targets.is_empty() {
         description.write(out);
     }
+    if !request.targets.is_empty() {
+        volumes::report_hidden_claims(cluster, &survey.plan.preview.deleted, out);
+    }
     Ok(is_refused || survey.needs_attention())
 }
 

@@ -16,6 +16,7 @@ use gc_client::{Config, Error};
 use gc_daemon::daemon::Observer;
 use gc_print::Renderer;
 use gc_serve::{Guard, PluginPages};
+use gc_undo::Findings;
 use serde_json::Value;
 
 use crate::args::Ui;
@@ -92,28 +93,22 @@ pub(crate) fn ui(
     // Nobody looks at the terminal while the page searches the past.
     cluster.progress.turn_off();
     let daemon = Daemon::new(&backend.url)?;
+    let mut earlier = Findings::default();
     while !backend.thread.is_finished() {
         match requests.recv_timeout(POLL_INTERVAL) {
             Ok(PageRequest { question: (), answer }) => {
+                // Definitions come and go while the page is open.
+                let discovered = cluster.rediscover().map_err(Failure::from);
+                let data =
+                    discovered.and_then(|()| past::read(cluster, connection, &daemon, &mut earlier, &style));
                 // The browser may have closed the connection meanwhile.
-                let _ = answer.send(read_past(cluster, connection, &daemon, &style));
+                let _ = answer.send(data.map_err(|failure| failure.to_string()));
             }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
         }
     }
     join(backend.thread)
-}
-
-fn read_past(
-    cluster: &mut ClusterView,
-    connection: &Connection,
-    daemon: &Daemon,
-    style: &Style,
-) -> Result<Value, String> {
-    // Definitions come and go while the page is open.
-    cluster.rediscover().map_err(|error| error.to_string())?;
-    past::read(cluster, connection, daemon, style).map_err(|failure| failure.to_string())
 }
 
 /// Returns the requests for the past, which the caller answers.

@@ -1,11 +1,11 @@
 //! The data of `/ui/past`: what `kubectl gc deleted` lists, in the form that the live page shows.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_journal::journal::Volumes;
+use gc_journal::journal::Disk;
 use gc_print::Command;
-use gc_undo::{Deletion, History, Record, Selection};
+use gc_undo::{Account, Deletion, Findings, History, Record, Selection};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
@@ -16,110 +16,144 @@ use crate::output::json::time;
 use crate::output::style::Style;
 use crate::past::disks::Disks;
 use crate::past::explain::{Explained, explain, first_objects};
-use crate::past::{self, Sources, journal, print};
+use crate::past::{self, Sources, causes, journal, print};
 
 /// The page shows the last hour.
 const PERIOD_S: i64 = 3_600;
 /// A row names this many of its objects.
 const OBJECTS_MAX: usize = 200;
 
-/// Reads the history of all namespaces, because the page filters them itself.
+/// Reads the history of all namespaces, because the page filters them itself. The API server forgets a deletion within
+/// minutes, so `earlier` keeps what the searches so far have found.
 pub(super) fn read(
     cluster: &Cluster,
     connection: &Connection,
     daemon: &Daemon,
+    earlier: &mut Findings,
     style: &Style,
 ) -> Result<Value, Failure> {
+    // The journal comes first. Otherwise a deletion during the search would look like one that the server has forgotten.
+    let journal = journal::read(cluster, daemon, &PERIOD_S.to_string(), &[]);
+    let noted = journal.as_ref().ok();
     let sources = Sources::find(cluster, connection, None)?;
     let mut selection = Selection::default();
     selection.since_s = Some(cluster.now_s() - PERIOD_S);
     let mut history = past::search(cluster, &sources, selection, style);
-    // The page has the journal's own deletions already, so it only adds causes and times here.
-    let noted = journal::read(cluster, daemon, &PERIOD_S.to_string(), &[]).ok();
-    history.add_journal(noted.as_ref().map(journal::entries).unwrap_or_default());
+    history.add_forgotten(std::mem::take(earlier));
+    history.add_journal(noted.map(journal::entries).unwrap_or_default());
 
-    let rows = history.rows_of(&|record| {
-        history.selection.since_s <= Some(history.period(record).latest_s)
-            && history.selection.selects(record)
+    let account = history.account(&|record| {
+        let is_recent =
+            record.is_name_only || history.selection.since_s <= Some(history.period(record).latest_s);
+        is_recent && !record.is_routine
     });
-    let explained = explain(cluster, &history, first_objects(&history, &rows), noted.as_ref());
-    let members = Vec::from_iter(rows.iter().flat_map(|row| &row.members).copied());
-    let disks = Disks::read(cluster, &history, &members, Volumes::default(), None, style);
-    let rows = rows.iter().map(|row| to_json(cluster, &history, row, &explained, &disks, style));
-    Ok(json!({
+    let clues = noted.map(causes::of_list).unwrap_or_default();
+    let firsts = first_objects(&history, &account.rows);
+    let explained = explain(cluster, &history, &history.account(&|_| true), firsts, &clues);
+    let members = Vec::from_iter(account.rows.iter().flat_map(|row| &row.members).copied());
+    let volumes = noted.map(|noted| noted.volumes.clone()).unwrap_or_default();
+    let disks = Disks::read(cluster, &history, &members, volumes, Some(""), style);
+    let mut gaps = print::omissions(cluster, &history, Some(&sources), style);
+    gaps.extend(journal.as_ref().err().map(|failure| format!("The journal was not read: {failure}.")));
+
+    let page = Page { cluster, history: &history, account: &account, explained, disks: &disks, style };
+    let data = json!({
         "since": time(print::known_since_s(&history, &sources)),
-        "gaps": print::omissions(cluster, &history, Some(&sources), style),
-        "rows": Value::from_iter(rows),
-        "volumes": disks.items,
-    }))
+        "gaps": gaps,
+        "rows": Value::from_iter(account.rows.iter().map(|row| page.row_with_parts(row))),
+        "volumes": Value::from_iter(disks.items.iter().map(|disk| page.disk(disk))),
+    });
+    *earlier = history.found;
+    Ok(data)
 }
 
-fn to_json(
-    cluster: &Cluster,
-    history: &History,
-    row: &Deletion<'_>,
-    explained: &[Explained<'_>],
-    disks: &Disks,
-    style: &Style,
-) -> Value {
-    let headline = row.headline();
-    let is_member = |record: &Record| row.members.iter().any(|member| member.uid == record.uid);
-    let wrong =
-        Vec::from_iter(explained.iter().filter(|it| it.cause.is_wrong_reference() && is_member(it.record)));
-    let owners = Vec::from_iter(wrong.iter().filter_map(|it| it.record.object()));
-    let explanation = wrong.first().map(|Explained { record, cause }| {
-        match record.uid == headline.uid && row.roots.len() == 1 {
-            true => cause.to_string(),
-            false => format!("{}: {cause}", print::name(record)),
-        }
-    });
-    let is_lost = !row.is_recreated() || disks.can_be_saved_among(&row.members);
-    let missing = row.members.iter().copied().find(|member| !member.is_routine && !member.is_recreated);
-    let lost = if is_lost { Some(headline) } else { missing };
-    let namespaces = BTreeSet::from_iter(row.members.iter().map(|member| member.home()));
-    let command = lost.map(|record| match row.roots[..] {
-        [_] => print::undo_command(record),
-        // The command for one of them would leave the others out, so the user chooses from a list.
-        _ => Command::plugin("undo")
-            .namespace(namespaces.first().filter(|_| namespaces.len() == 1).unwrap_or(&"")),
-    });
-    let objects = row.members.iter().take(OBJECTS_MAX).map(|it| print::to_json(cluster, history, it));
-
-    let mut fields = print::to_json(cluster, history, headline);
-    fields["time"] = time(history.shown_period(row.first).latest_s).into();
-    fields["release"] = json!(headline.release);
-    fields["claim"] =
-        json!(print::claim_of(headline).map(|claim| format!("{}/{}", claim.namespace, claim.name)));
-    fields["rootCount"] = row.roots.len().into();
-    fields["namespaces"] = json!(namespaces);
-    fields["explanation"] = json!(explanation);
-    fields["command"] = json!(command.map(|command| style.renderer.line(&command)));
-    fields["absentOwners"] =
-        owners.iter().flat_map(|object| object.owners()).map(|it| it["uid"].clone()).collect();
-    fields["uids"] = row.members.iter().map(|member| &*member.uid).collect();
-    fields["objects"] = objects.collect();
-    let parts = split_by_namespace(row);
-    if !parts.is_empty() {
-        fields["parts"] =
-            parts.iter().map(|part| to_json(cluster, history, part, explained, disks, style)).collect();
-    }
-    fields
+/// What the rows are made from.
+struct Page<'a> {
+    cluster: &'a Cluster,
+    history: &'a History,
+    account: &'a Account<'a>,
+    explained: Vec<Explained<'a>>,
+    disks: &'a Disks,
+    style: &'a Style,
 }
 
-/// The parts of a row whose roots are in several namespaces, for the filter of the page. Empty for any other row.
-fn split_by_namespace<'a>(row: &Deletion<'a>) -> Vec<Deletion<'a>> {
-    let mut parts = BTreeMap::new();
-    for &root in &row.roots {
-        let empty = Deletion { first: root, roots: Vec::new(), members: Vec::new(), period: row.period };
-        parts.entry(root.home()).or_insert(empty).roots.push(root);
-    }
-    if parts.len() < 2 {
-        return Vec::new();
-    }
-    for &member in &row.members {
-        if let Some(part) = parts.get_mut(member.home()) {
-            part.members.push(member);
+impl<'a> Page<'a> {
+    /// Unless the row is in one namespace, it has a part for each, which is all that the filter of the page shows.
+    fn row_with_parts(&self, row: &Deletion<'a>) -> Value {
+        let namespaces = BTreeSet::from_iter(row.members.iter().map(|member| member.home()));
+        let only = namespaces.first().copied().filter(|_| namespaces.len() == 1).unwrap_or_default();
+        let mut fields = self.row(row, only);
+        if only.is_empty() {
+            fields["parts"] =
+                self.account.parts(row).iter().map(|(namespace, part)| self.row(part, namespace)).collect();
         }
+        fields
     }
-    parts.into_values().collect()
+
+    /// `namespace` is the one to which the row is confined, or empty.
+    fn row(&self, row: &Deletion<'a>, namespace: &str) -> Value {
+        let headline = row.headline();
+        let is_member = |record: &Record| row.members.iter().any(|member| member.uid == record.uid);
+        let wrong = Vec::from_iter(
+            self.explained.iter().filter(|it| it.cause.is_wrong_reference() && is_member(it.record)),
+        );
+        let owners = Vec::from_iter(wrong.iter().filter_map(|it| it.record.object()));
+        let explanation = wrong.first().map(|Explained { record, cause }| {
+            match record.uid == headline.uid && row.roots.len() == 1 {
+                true => cause.to_string(),
+                false => format!("{}: {cause}", print::name(record)),
+            }
+        });
+        let mut fields = self.object(headline, row);
+        let period = self.history.shown_period(row.first);
+        fields["time"] = time(period.latest_s).into();
+        fields["notBefore"] = time(period.earliest_s).into();
+        fields["release"] = json!(headline.release);
+        fields["rootCount"] = row.roots.len().into();
+        fields["confinedTo"] = namespace.into();
+        fields["isRecreated"] = row.is_recreated().into();
+        fields["isNameOnly"] = row.is_name_only().into();
+        fields["explanation"] = json!(explanation);
+        fields["command"] =
+            json!(self.command(row, namespace).map(|command| self.style.renderer.line(&command)));
+        fields["absentOwners"] =
+            owners.iter().flat_map(|object| object.owners()).map(|it| it["uid"].clone()).collect();
+        fields["uids"] = row.members.iter().map(|member| &*member.uid).collect();
+        fields["objects"] =
+            row.members.iter().take(OBJECTS_MAX).map(|member| self.object(member, row)).collect();
+        fields
+    }
+
+    /// Its `cause` is the root that has taken it along, if the row has that.
+    fn object(&self, record: &Record, row: &Deletion<'a>) -> Value {
+        let root = self.account.root_of(&record.uid).filter(|root| root.uid != record.uid);
+        let mut fields = print::to_json(self.cluster, self.history, record);
+        fields["cause"] =
+            json!(root.filter(|root| row.roots.iter().any(|it| it.uid == root.uid)).map(|it| &it.uid));
+        fields["claim"] =
+            json!(print::claim_of(record).map(|claim| format!("{}/{}", claim.namespace, claim.name)));
+        fields
+    }
+
+    /// Its `notBefore` shows whether its time is an estimate.
+    fn disk(&self, disk: &Disk) -> Value {
+        let mut objects = disk.item.claim.iter().chain(&disk.item.volume);
+        let record = objects.find_map(|object| self.history.found.records.get(&object.uid.to_string()));
+        let mut fields = json!(disk);
+        fields["notBefore"] = json!(record.map(|record| time(self.history.shown_period(record).earliest_s)));
+        fields
+    }
+
+    fn command(&self, row: &Deletion<'a>, namespace: &str) -> Option<Command> {
+        let lost = if self.disks.can_be_saved_among(&row.members) { row.first } else { row.missing()? };
+        // Otherwise the command for one object would take back too little, or the objects of other namespaces too.
+        let is_one_cascade = row.roots.len() == 1
+            && !row.first.is_name_only
+            && self.account.cascade(row.first).len() == row.members.len();
+        Some(if is_one_cascade {
+            print::undo_command(lost)
+        } else {
+            Command::plugin("undo").namespace(namespace)
+        })
+    }
 }

@@ -110,7 +110,7 @@ pub(super) fn existing(cluster: &Cluster, selection: &Selection) -> Vec<String> 
 }
 
 fn show_others(cluster: &Cluster, history: &History, out: &mut Report<'_>) {
-    let others = history.rows_of(&|record| !record.is_routine);
+    let others = history.account(&|record| !record.is_routine).rows;
     if others.is_empty() {
         return;
     }

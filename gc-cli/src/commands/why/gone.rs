@@ -5,7 +5,7 @@ use gc_deployers::sync::deployers_of;
 use gc_journal::journal::{self, Volumes};
 use gc_print::{Block, Cell, Command};
 use gc_undo::cause::{Cause, Clues, Trigger};
-use gc_undo::{Deletion, History, Links, Record};
+use gc_undo::{Deletion, History, Record};
 use gc_why::Diagnosis;
 use serde_json::{Value, json};
 
@@ -15,6 +15,9 @@ use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::past::disks::Disks;
 use crate::past::{self, audit, causes, print};
+
+/// From this number of deletions of one name on, a program is likely to delete the next object too.
+const REPEATED_MIN: usize = 3;
 
 /// The deletion of one object, as far as the sources know it.
 pub(super) struct Gone<'a> {
@@ -30,6 +33,8 @@ struct Past<'a> {
     record: &'a Record,
     /// The first object of its deletion.
     root: &'a Record,
+    /// The root, and what went with it.
+    members: Vec<&'a Record>,
 }
 
 impl<'a> Past<'a> {
@@ -42,23 +47,48 @@ impl<'a> Past<'a> {
         if Some(history.period(record).latest_s) < other_time.map(jiff::Timestamp::as_second) {
             return None;
         }
-        let root = history.roots_by_member().get(&*record.uid).copied().unwrap_or(record);
-        let root = if history.has_stale_owners(record) { record } else { root };
-        Some(Past { history, record, root })
+        let is_stale = history.has_stale_owners(record);
+        let account = history.account(&|other| !is_stale || other.uid == record.uid);
+        let root = account.root_of(&record.uid).unwrap_or(record);
+        Some(Past { history, record, root, members: account.cascade(root).to_vec() })
     }
 
     fn row(&self) -> Deletion<'a> {
-        let members = Links::new(&self.history.found.records).members([&*self.root.uid]);
+        let members = self.members.clone();
         Deletion { first: self.root, roots: vec![self.root], members, period: self.history.period(self.root) }
     }
 
     fn disks(&self, cluster: &Cluster, style: &Style) -> Disks {
-        Disks::read(cluster, self.history, &self.row().members, Volumes::default(), None, style)
+        Disks::read(cluster, self.history, &self.members, Volumes::default(), None, style)
     }
 
     fn undo_command(&self, disks: &Disks) -> Option<Command> {
-        let is_lost = !self.root.is_recreated || disks.may_wait_for_undo();
-        (is_lost && !self.root.is_routine).then(|| print::undo_command(self.root))
+        let first = self.first_restorable();
+        let is_lost = first.is_missing() || disks.may_wait_for_undo();
+        (is_lost && !first.is_routine).then(|| print::undo_command(first))
+    }
+
+    fn first_restorable(&self) -> &'a Record {
+        if self.root.is_name_only { self.record } else { self.root }
+    }
+
+    /// Says so if objects of this name are deleted again and again. Returns whether they are.
+    fn write_repetitions(&self, out: &mut Report<'_>) -> bool {
+        let records = self.history.found.records.values();
+        let namesakes =
+            Vec::from_iter(records.filter(|it| it.id == self.record.id && it.deleted_by.is_some()));
+        let Some(first) = namesakes.iter().min_by_key(|it| it.deleted_by) else { return false };
+        if namesakes.len() < REPEATED_MIN || self.root.uid != self.record.uid || self.record.is_routine {
+            return false;
+        }
+        let text = format!(
+            "This name was deleted at least {} times, first {}, and created again in between. If a program deletes \
+             it, that deletes a restored object too. To list the deletions, and find who has made them:",
+            namesakes.len(),
+            print::ago(self.history.shown_period(first), self.history.now_s)
+        );
+        out.advise(&text, Command::plugin("deleted").object(&self.record.id));
+        true
     }
 }
 
@@ -73,7 +103,9 @@ impl<'a> Gone<'a> {
         let past = remembered.and_then(|remembered| Past::new(remembered, entry));
         let entry = entry.filter(|entry| past.as_ref().is_none_or(|past| past.record.uid == entry.uid));
         let (id, mut clues) = match &past {
-            Some(Past { history, record, root }) => (record.object_id(), Clues::of(history, record, root)),
+            Some(Past { history, record, root, .. }) => {
+                (record.object_id(), Clues::of(history, record, root))
+            }
             None => (id_of(cluster, entry?), Clues::default()),
         };
         if let Some(entry) = entry {
@@ -93,7 +125,7 @@ impl<'a> Gone<'a> {
 
     pub(super) fn to_json(&self, cluster: &Cluster) -> Value {
         let mut deletion = self.entry.map_or(json!({}), |entry| json!(entry));
-        if let Some(Past { history, record, root }) = &self.past {
+        if let Some(Past { history, record, root, .. }) = &self.past {
             print::add_fields(&mut deletion, &print::to_json(cluster, history, record));
             if deletion["causes"][0].is_null() {
                 let leader = Some(root).filter(|root| root.uid != record.uid);
@@ -110,7 +142,7 @@ impl<'a> Gone<'a> {
     /// Says when and why the object was deleted, what went with it, and how to take that back.
     pub(super) fn write(&self, cluster: &Cluster, out: &mut Report<'_>) {
         out.separate();
-        let past = self.past.as_ref().filter(|past| !past.root.is_routine);
+        let past = self.past.as_ref().filter(|past| !past.first_restorable().is_routine);
         let query = self.audit_query(cluster);
         let who = if query.is_some() { " The API server's audit log says who." } else { "" };
         out.lines("", &format!("{} was deleted {}. {}{who}", self.id.shown(""), self.when(), self.cause));
@@ -128,9 +160,16 @@ impl<'a> Gone<'a> {
         }
         let disks = past.disks(cluster, out.style);
         disks.write(out);
+        if past.write_repetitions(out) && !disks.may_wait_for_undo() {
+            return;
+        }
         // The object itself is missing, even if a sync has made the first of its deletion again.
         let command = past.undo_command(&disks).unwrap_or_else(|| print::undo_command(past.record));
-        let deadline = if past.root.trashed_s.is_some() { "it expires" } else { "the API server forgets it" };
+        let deadline = if past.first_restorable().trashed_s.is_some() {
+            "it expires"
+        } else {
+            "the API server forgets it"
+        };
         let purpose = if self.declared_lifetime().is_some() {
             "Only if it was meant to stay, take that back"
         } else {
@@ -146,6 +185,9 @@ impl<'a> Gone<'a> {
         let Some(past) = &self.past else { return false };
         let disks = past.disks(cluster, out.style);
         disks.write(out);
+        if past.write_repetitions(out) && !disks.may_wait_for_undo() {
+            return false;
+        }
         let Some(command) = past.undo_command(&disks) else { return false };
         out.advise("To take that back:", command);
         true

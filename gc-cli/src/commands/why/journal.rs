@@ -1,13 +1,14 @@
 //! Finds the entry of gc-daemon's journal for an object that does not exist any more (X1b).
 
 use gc_api::Target;
-use gc_journal::journal::{ActionName, DELETED_OBJECTS_MAX, Deletions, Record};
+use gc_journal::journal::{DELETED_OBJECTS_MAX, Deletions, Record};
 
 use crate::cluster::ClusterView;
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::{self, Daemon};
 use crate::cluster::port_forward::PortForward;
 use crate::output::failure::Failure;
+use crate::past::journal::deletion_among;
 
 /// How far back the journal is searched for an object of a type that is not served: a week.
 const UNSERVED_WITHIN_S: u64 = 7 * 86_400;
@@ -116,35 +117,4 @@ fn path_of(Target { resource, namespace, name }: &Target) -> String {
         "/debug/journal",
         &[("resource", &resource.to_string()), ("namespace", namespace), ("name", name)],
     )
-}
-
-/// The record for the deletion of the newest object. `records` are sorted newest first.
-fn deletion_among(records: &[Record]) -> Option<&Record> {
-    let newest = records.iter().find(|record| is_deletion(record))?;
-    // Prefer the record of gc-daemon's own delete request. There can be a newer, misleading record: if gc-daemon
-    // restarts while the object is terminating, it attributes the deletion to another client.
-    let is_own = |record: &&Record| {
-        record.uid == newest.uid
-            && record.action == ActionName::Delete
-            && record.answer == "accepted"
-            && is_deletion(record)
-    };
-    // For the same reason, the first of several observations counts.
-    let is_observed =
-        |record: &&Record| record.uid == newest.uid && record.action == ActionName::ObservedDeletion;
-    let first_observed = || records.iter().rfind(is_observed).filter(|_| is_observed(&newest));
-    Some(records.iter().find(is_own).or_else(first_observed).unwrap_or(newest))
-}
-
-/// Whether the journal record shows that its object was deleted.
-fn is_deletion(record: &Record) -> bool {
-    match record.action {
-        ActionName::ObservedDeletion => true,
-        _ if record.ends_grace_period() => false,
-        // `gone` is the time at which the object disappeared. The journal file does not store this time, so an accepted
-        // delete request also counts as a deletion.
-        ActionName::Delete => !record.gone.is_empty() || record.answer == "accepted",
-        ActionName::WouldDelete => !record.gone.is_empty(),
-        ActionName::PatchOwnerReferences | ActionName::PatchFinalizers => false,
-    }
 }

@@ -112,6 +112,9 @@ pub(crate) fn why(
     let living = recent.iter().filter(|object| !object.meta.being_deleted).map(|object| &object.target);
     let searched = if reads_past { Vec::from_iter(missing_targets.chain(living)) } else { Vec::new() };
     let mut past = Past::read(cluster, connection, flags.daemon.as_deref(), &searched, out.style);
+    if let Some(past) = past.as_mut().filter(|_| has_journal) {
+        add_journal(cluster, connection, past, &searched, out);
+    }
     let earlier = map_in_parallel(selected.iter().collect(), |object| {
         let asks_journal = cluster.daemon.is_some() || has_journal && is_recent(cluster, object);
         asks_journal
@@ -175,6 +178,24 @@ fn reach_daemon(cluster: &mut ClusterView, connection: &Connection, targets: &[&
         cluster.daemon = Daemon::reach_quietly(cluster, connection);
     }
     cluster.daemon.is_some()
+}
+
+/// The API server may have forgotten a part of what went with the deleted `targets`.
+fn add_journal(
+    cluster: &mut ClusterView,
+    connection: &Connection,
+    past: &mut Past,
+    targets: &[&Target],
+    out: &mut Report<'_>,
+) {
+    let uids = past.uids(targets);
+    if !uids.is_empty()
+        && reach_daemon(cluster, connection, targets)
+        && let Some(daemon) = &cluster.daemon
+        && let Err(failure) = past.add_journal(cluster, daemon, &uids)
+    {
+        out.warn(format!("more objects may have gone than this answer counts: {failure}"));
+    }
 }
 
 fn explain_deletion(

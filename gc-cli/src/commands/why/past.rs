@@ -7,10 +7,12 @@ use gc_print::Command;
 use gc_undo::{History, Record, Selection, Wanted};
 
 use crate::cluster::connection::Connection;
+use crate::cluster::daemon::Daemon;
 use crate::cluster::{Cluster, daemon};
+use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::style::Style;
-use crate::past::{self, Sources, print};
+use crate::past::{self, Sources, journal, print};
 
 /// With more names of one resource than this, one search for the whole resource is faster.
 const NAMES_MAX: usize = 8;
@@ -56,6 +58,21 @@ impl Past {
         let sources = Sources::find(cluster, connection, daemon).ok()?;
         let history = past::search(cluster, &sources, selection, style);
         Some(Past { sources, history, elsewhere: None })
+    }
+
+    /// The UID of the newest deleted object for each of `targets` that has one.
+    pub(super) fn uids(&self, targets: &[&Target]) -> Vec<String> {
+        targets.iter().filter_map(|target| Some(self.newest(target)?.record.uid.clone())).collect()
+    }
+
+    /// Adds what the journal knows about the deletions of these objects.
+    pub(super) fn add_journal(
+        &mut self,
+        cluster: &Cluster,
+        daemon: &Daemon,
+        uids: &[String],
+    ) -> Result<(), Failure> {
+        journal::add_cascades(cluster, daemon, &mut self.history, uids)
     }
 
     pub(super) fn newest(&self, target: &Target) -> Option<Remembered<'_>> {

@@ -58,7 +58,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
         send(Request::merge_patch(&path, &json!({ "metadata": { "finalizers": null } })));
     }
     tab.wait_for("verdict", "2 volumes were destroyed and 1 claim is being deleted.")?;
-    tab.wait_for("gone", "Volume of shop/orders-0destroyed, with its disk")?;
+    tab.wait_for("gone", "Volume of shop/orders-0destroyed")?;
     tab.wait_for("savable", "kubectl gc undo namespace/shop")?;
     tab.wait_for("savable", "1 held deletion has data")?;
     tab.click("waiting", "pvc-as-source-protection")?;

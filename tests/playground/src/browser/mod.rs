@@ -1,6 +1,7 @@
 //! `cargo xtask play --browser`: tests gc-daemon's live page in Chromium, and saves screenshots.
 
 mod accident;
+mod account;
 mod causes;
 mod data;
 mod large;
@@ -28,7 +29,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     causes::run()?;
     outages::of_permissions()?;
     large::run()?;
-    run_together(&[outages::of_api_server, outages::of_port_forward, sign_in::run])?;
+    run_together(&[outages::of_api_server, outages::of_port_forward, sign_in::run, account::run])?;
     println!("The live page works in Chromium. Screenshots: {}", tab::screenshots()?.display());
     Ok(())
 }

@@ -70,11 +70,15 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     tab.wait_for_absence("payroll|finance")?;
     tab.screenshot("revoked")?;
 
-    // This user may open the stream, and list nothing.
-    set_reviews(vec![user("tenant"), access(true).times(1), access(false)]);
+    // This user may open the page, and list nothing.
+    server.before_each_request(|server, request| {
+        server.faults = vec![user("tenant"), access(String::from_utf8_lossy(&request.body).contains("/ui/"))];
+    });
     tab.enter("token", "of-tenant")?;
     tab.wait_for("waiting", "1 not shown, because you have no permission")?;
     tab.wait_for_absence("payroll|finance")?;
+    tab.enter("text", "ledger")?;
+    tab.wait_for("found", "Only what you may list was searched")?;
     tab.enter("namespace", "finance")?;
     tab.wait_for("quiet", "You may not list everything in finance")?;
     tab.screenshot("forbidden")

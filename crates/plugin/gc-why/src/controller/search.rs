@@ -13,6 +13,7 @@ use super::workloads::{self, Workloads, service_account};
 use super::{absent, built_in, hosted, lease};
 use crate::facts::Facts;
 use crate::finding::{Candidate, Identity, Proof, Resemblance, Standing, State};
+use crate::marks::{VOLUME_CONTROLLER, VOLUME_CONTROLLER_FINALIZER};
 use crate::signs::fault::Fault;
 use crate::signs::{events, logs, writers};
 use crate::time::LASTING_S;
@@ -75,7 +76,7 @@ impl Controller {
     pub(crate) fn may_have_reported(&self, finalizer: &str, object: &ObjectId, event: &Value) -> bool {
         /// These serve their objects whatever the finalizers of other programs wait for.
         const OF_KUBERNETES: [&str; 8] = [
-            "persistentvolume-controller",
+            VOLUME_CONTROLLER,
             "attachdetach-controller",
             "service-controller",
             "endpoint-controller",
@@ -88,6 +89,9 @@ impl Controller {
             return false;
         }
         let source = events::source(event);
+        if object.is("", "PersistentVolume") && source == VOLUME_CONTROLLER {
+            return finalizer == VOLUME_CONTROLLER_FINALIZER;
+        }
         if OF_KUBERNETES.contains(&source) {
             return finalizer.contains("kubernetes.io/");
         }

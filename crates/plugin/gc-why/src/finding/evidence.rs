@@ -110,7 +110,8 @@ pub(crate) enum Evidence {
     MayPass(i64),
     UpdatesRefused,
     NamespaceGone(String),
-    /// A patch that keeps data is refused until the namespace exists, and then the controller may be faster.
+    /// Up to Kubernetes 1.36, a patch that keeps data is refused until the namespace exists, and then the controller
+    /// may be faster.
     KeepNeedsNamespace,
     /// These resources cannot be listed in a missing namespace.
     UnlistedLeftovers(Vec<String>),

@@ -12,12 +12,15 @@ use crate::case::Living;
 use crate::controller::find_controller;
 use crate::facts::Facts;
 use crate::finding::{Cause, Evidence, Finding, Price, State, Step, When, stuck_if};
+use crate::marks::VOLUME_CONTROLLER;
 use crate::signs::events;
 use crate::signs::fault::Fault;
 use crate::time::{REACTION_S, STALLED_S};
 use crate::words::one_line;
 
 const FAILED: &str = "VolumeFailedDelete";
+/// Its error for a volume with the policy Delete that no provisioner has made.
+const NO_PLUGIN: &str = "no deletable volume plugin";
 /// The table of finalizers knows the provisioner of a CSI driver by this one.
 const OF_PROVISIONER: &str = "external-provisioner.volume.kubernetes.io/finalizer";
 
@@ -44,7 +47,10 @@ fn explain(facts: &Facts, volume: &Value) -> Option<Finding> {
     if !id.is("", "PersistentVolume") || !is_due || volume.is_terminating() {
         return None;
     }
-    let failure = events::about(facts, &id).into_iter().rfind(|it| it["reason"] == FAILED).map(events::quote);
+    let event = events::about(facts, &id).into_iter().rfind(|it| it["reason"] == FAILED);
+    // Only Kubernetes writes the status, whose message is the error if the event has expired.
+    let is_of_kubernetes = event.map_or(phase == "Failed", |it| events::source(it) == VOLUME_CONTROLLER);
+    let failure = event.map(events::quote);
     let has_failed = failure.is_some() || phase == "Failed";
     // A provisioner deletes only the disks that it has created.
     if !has_failed && volume.annotation("pv.kubernetes.io/provisioned-by").unwrap_or_default().is_empty() {
@@ -54,7 +60,8 @@ fn explain(facts: &Facts, volume: &Value) -> Option<Finding> {
     let times = [volume.time_s("status.lastPhaseTransitionTime"), failure.as_ref().and_then(|it| it.since_s)];
     finding.since_s = times.into_iter().flatten().min();
     let mut is_down = false;
-    let controller = volume.at("spec.csi").is_object().then(|| find_controller(facts, OF_PROVISIONER, &id));
+    let is_of_driver = volume.at("spec.csi").is_object() && !is_of_kubernetes;
+    let controller = is_of_driver.then(|| find_controller(facts, OF_PROVISIONER, &id));
     if let Some(controller) = controller.filter(|it| it.state() != State::Unknown) {
         is_down = controller.state().is_down();
         finding.note(Evidence::Controller(controller.identity().into()));
@@ -65,6 +72,17 @@ fn explain(facts: &Facts, volume: &Value) -> Option<Finding> {
         failure.as_ref().map_or_else(|| one_line(volume.text("status.message")), |it| it.text.clone());
     finding.evidence.extend(failure.is_none().then(|| Evidence::Error(error.clone())));
     finding.quote(failure);
+    if is_of_kubernetes {
+        let text = "this error is from the volume controller of Kubernetes, and not from a provisioner";
+        finding.note(Evidence::VolumeProblem(id.clone(), text.into()));
+    }
+    if is_of_kubernetes && error.contains(NO_PLUGIN) {
+        finding.advise(Step::Hint(
+            "Kubernetes cannot delete this kind of disk, so no retry helps; if you do not need the data, remove it in \
+             the storage system, and then delete the volume",
+        ));
+        return Some(Finding { outlook: stuck_if(true), ..finding });
+    }
     // The first attempts often fail, until the disk is detached.
     let is_lasting = finding.since_s.is_none_or(|it| REACTION_S <= facts.since(it));
     faults::advise(facts, &mut finding, volume, [error.as_str()].into_iter());

@@ -120,8 +120,8 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
              Kubernetes 1.36, the API server changes no object in a missing namespace"
         )),
         Evidence::KeepNeedsNamespace => Label::Keep.says(
-            "a patch of an object in the missing namespace is refused, so stop the controller of that object, create the \
-             namespace, run the patch, and only then start the controller",
+            "run the patch before you create the namespace; up to Kubernetes 1.36 that is refused, so there stop the \
+             controller of that object, create the namespace, run the patch, and only then start the controller",
         ),
         Evidence::UnlistedLeftovers(resources) => {
             Reason.says(format!("objects may be left among what cannot be listed: {}", list_names(resources, resources.len(), 3)))

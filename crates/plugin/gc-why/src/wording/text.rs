@@ -26,6 +26,14 @@ impl Diagnosis {
         let is_everything = matches!(self.verdict, Verdict::Everything { .. });
         let mut document = Document::default();
         document.push(self.first_line(style));
+        if let Some(error) = self.absent_disk_error() {
+            document.push(Block::EmptyLine);
+            document.paragraph(
+                "",
+                "  ",
+                &format!("Its driver has answered NotFound, so the disk may be gone already: {error}"),
+            );
+        }
         if let Verdict::Living { owners: Owners { owners, .. }, .. } = &self.verdict
             && !owners.is_empty()
         {

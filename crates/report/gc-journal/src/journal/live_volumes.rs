@@ -1,6 +1,7 @@
 //! What a volume is now comes from the cluster. The journal sees only metadata, and forgets in a restart.
 
 use gc_api::ObjectExt;
+use gc_api::json::Json;
 use gc_graph::{Coordinate, Uid};
 use gc_loss::claim_uid_of_volume;
 use gc_loss::volume::{Phase, Volume};
@@ -8,6 +9,9 @@ use hashbrown::{HashMap, HashSet};
 use jiff::Timestamp;
 
 use super::{DeletedVolume, Fate, Volumes, retain_command};
+
+/// A provisioner usually takes a released volume within seconds, and those of scratch data are released all day.
+const RECLAIM_S: i64 = 60;
 
 impl DeletedVolume {
     /// The item for a deletion that another source has shown.
@@ -26,6 +30,7 @@ impl DeletedVolume {
             volume,
             cause: None,
             retain_command: String::new(),
+            was_retained: false,
         }
     }
 
@@ -105,22 +110,34 @@ impl Volumes {
         }
     }
 
-    /// Adds the volumes in the trash whose namespaces are wanted, however long ago their claims have gone.
-    pub fn add_trashed(&mut self, live: &[Volume<'_>], is_wanted: &dyn Fn(&str) -> bool) {
+    /// Adds the volumes that wait to be destroyed, however long ago their claims have gone: those in the trash, and those
+    /// that their provisioner has not taken. `is_wanted` gets the namespace of a claim.
+    pub fn add_waiting(&mut self, live: &[Volume<'_>], now_s: i64, is_wanted: &dyn Fn(&str) -> bool) {
         self.extend(live.iter().filter_map(|volume| {
-            let since_s = volume.record?.since_s;
+            let since_s =
+                volume.record.map(|record| record.since_s).or_else(|| overdue_since_s(volume, now_s))?;
             is_wanted(volume.claim?.namespace)
                 .then(|| DeletedVolume::of_volume(since_s, Fate::VolumeRemains, volume))
         }));
     }
 
     /// Corrects the items by all `live` volumes. A claim that has its disk back is left out, and no volume comes twice.
-    pub fn compare(&mut self, live: &[Volume<'_>]) {
+    pub(super) fn compare(&mut self, live: &[Volume<'_>]) {
         let by_claim: HashMap<Uid, &Volume<'_>> =
             live.iter().filter_map(|volume| Some((Uid::new(volume.claim_uid()?), volume))).collect();
         let by_name: HashMap<&str, &Volume<'_>> = live.iter().map(|volume| (volume.name, volume)).collect();
         for item in &self.items {
             self.counts.entry(item.fate).and_modify(|count| *count = count.saturating_sub(1));
+        }
+        // The journal lists a volume without its claim unless it is named after that.
+        let pairs = self.items.iter().filter(|item| item.claim.is_some());
+        let pairs: HashMap<String, DeletedVolume> =
+            pairs.filter_map(|it| Some((it.volume.as_ref()?.name.clone(), it.clone()))).collect();
+        for item in self.items.iter_mut().filter(|item| item.claim.is_none()) {
+            if let Some(pair) = item.volume.as_ref().and_then(|volume| pairs.get(&volume.name)) {
+                item.claim.clone_from(&pair.claim);
+                item.is_claim_deleted = pair.is_claim_deleted;
+            }
         }
         let mut listed = HashSet::new();
         self.items.retain_mut(|item| {
@@ -142,6 +159,16 @@ impl Volumes {
         }
         self.counts.retain(|_, count| 0 < *count);
     }
+}
+
+/// When a volume was released, if its provisioner should have destroyed it by now. With the phase Failed, none will.
+fn overdue_since_s(volume: &Volume<'_>, now_s: i64) -> Option<i64> {
+    let object = volume.object;
+    let released_s = object.time_s("status.lastPhaseTransitionTime").or(object.created_s())?;
+    // A provisioner deletes only the disks that it has created.
+    object.annotation("pv.kubernetes.io/provisioned-by")?;
+    let is_due = volume.goes_with_claim() && object.text("status.phase") == "Released";
+    (is_due && released_s + RECLAIM_S <= now_s).then_some(released_s)
 }
 
 fn coordinate_of(volume: &Volume<'_>) -> Coordinate {

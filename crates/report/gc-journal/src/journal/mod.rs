@@ -14,6 +14,7 @@ mod bypass;
 mod causes;
 mod containers;
 mod deletions;
+mod disks;
 mod live_volumes;
 mod moment;
 mod observe;
@@ -42,6 +43,7 @@ use containers::Containers;
 use moment::{Moment, PROVEN_LAG_MAX};
 
 pub use deletions::{Cause, DELETED_OBJECTS_MAX, DeletedObject, DeletionQuery, Deletions};
+pub use disks::{Disk, DiskState, Risk};
 pub use record::{ActionName, DeletionRecord, OwnerRecord, Query, RECORDS_MAX, Record};
 pub use sizes::{PastCascade, SIZES_KEPT};
 pub use stored::{Restorer, StoredRecord};

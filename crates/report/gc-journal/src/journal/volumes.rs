@@ -62,6 +62,9 @@ pub struct DeletedVolume {
     pub cause: Option<Coordinate>,
     /// The command that sets the volume's reclaim policy to `Retain`. Empty if it is too late for that.
     pub retain_command: String,
+    /// Whether the last state of its deleted volume had the policy Retain. Metadata does not show that.
+    #[serde(skip)]
+    pub was_retained: bool,
 }
 
 /// The deleted claims and volumes, without those that have scratch data.
@@ -343,6 +346,7 @@ impl ClaimAndVolume {
             volume,
             cause: self.cause,
             retain_command,
+            was_retained: false,
         })
     }
 }

@@ -54,11 +54,16 @@ function isExplained(group, answers) {
   return answers.some(isAbout);
 }
 
-/// The next search can be minutes away, but the metadata shows at once that a finalizer is gone from all objects.
-function unresolved({ causes: answers, finalizers = [] }, { causes: groups, causeCount }) {
+/// The next search can be minutes away, but the metadata shows at once that a finalizer is gone from all objects, or that
+/// the objects are gone. `earlier` are the groups at the time of the search.
+function unresolved({ causes: answers, earlier = [] }, { causes: groups, causeCount }) {
   if (groups.length < causeCount) return answers;
-  const gone = finalizers.filter((finalizer) => !groups.some((group) => group.finalizer === finalizer));
-  return answers.filter(({ finalizer }) => !gone.includes(finalizer));
+  const hasFinalizer = (all, { finalizer }) => all.some((group) => finalizer && group.finalizer === finalizer);
+  const hasObject = (all, { objects }) => all.some((group) => group.objects.some(({ uid }) => objects.some((it) => it.uid === uid)));
+  const areAllNamed = groups.every(({ objects, count }) => objects.length === count);
+  const hasEnded = (answer) => hasFinalizer(earlier, answer) && !hasFinalizer(groups, answer) ||
+    areAllNamed && hasObject(earlier, answer) && !hasObject(groups, answer);
+  return answers.filter((answer) => !hasEnded(answer));
 }
 
 /// `stuck` is the data of /ui/stuck. The `id` of a row stays the same when its diagnosis arrives.

@@ -2,11 +2,11 @@
 // objects that went with it.
 
 import { chosenNamespace } from "./address.js";
-import { button, command, html, note, number, plural, replaceBox, show, time, title } from "./dom.js";
+import { button, command, html, note, number, plural, replaceBox, show, time, title, when } from "./dom.js";
 import { coveredSince, readPast, rowsIn } from "./past.js";
 import { get, isConnected } from "./server.js";
 import { expireSearches } from "./slow.js";
-import { hasKeptDisk } from "./volumes.js";
+import { hasSavedDisk } from "./volumes.js";
 
 /// The lengths of an open list. Each "Show more" takes the next one.
 const LIMITS = [10, 200, 2000, 8000];
@@ -44,7 +44,7 @@ export const forgetDeletions = () => answers.clear();
 function withLastRead(data, earlier) {
   if (data.volumes.isUnread) return { ...data, lastRead: earlier?.lastRead };
   // The causes say what is at stake, which is now wrong.
-  if (hasKeptDisk(earlier?.lastRead?.disks ?? [], data.volumes.items)) expireSearches();
+  if (hasSavedDisk(earlier?.lastRead?.disks ?? [], data.volumes.items)) expireSearches();
   return { ...data, lastRead: { disks: data.volumes.items, readAt: Date.now() } };
 }
 
@@ -70,8 +70,9 @@ function deleted(parameters, version, used) {
 
 const undo = ({ isRecreated, undoCommand }) => isRecreated ? html("small", {}, "an object of this name exists again") : command(undoCommand);
 
-const objectList = (objects, canUndo = false) => html("ul", {}, objects.map((object) =>
-  html("li", {}, title(object), html("span", {}, object.isTerminating ? "terminating" : time(object.time)), canUndo ? undo(object) : "")));
+/// `addition` makes what follows the time of an object.
+const objectList = (objects, addition = () => "") => html("ul", {}, objects.map((object) =>
+  html("li", {}, title(object), html("span", {}, object.isTerminating ? "terminating" : when(object)), addition(object))));
 
 function objectsOf(cause, list) {
   if (!list.objects) return note(list.error ?? "Loading…");
@@ -82,7 +83,7 @@ function objectsOf(cause, list) {
     refresh();
   };
   return [
-    objectList(list.objects.filter(({ uid }) => uid !== cause.uid), !cause.wasObserved),
+    objectList(list.objects.filter(({ uid }) => uid !== cause.uid), cause.wasObserved ? undefined : undo),
     rest > 0 ? note(`and ${number(rest)} more. `, next ? button(`more-${cause.uid}`, "Show more", more) : "") : "",
   ];
 }
@@ -110,7 +111,7 @@ const place = ({ namespace }) => namespace && `in ${namespace} · `;
 function causeRows({ list, ...cause }) {
   const details = [
     place(cause),
-    time(cause.time),
+    when(cause),
     cause.reason === "expired" ? ", its time to live had passed" : "",
     cause.isTerminating ? " · still terminating" : "",
     cause.lost > 0 ? ` · at least ${number(cause.lost)} more are no longer in the journal` : "",
@@ -121,18 +122,26 @@ function causeRows({ list, ...cause }) {
     cause.wasObserved ? undo(cause) : "");
 }
 
-/// A row of `kubectl gc deleted`.
-function pastRows(row) {
+/// A row of `kubectl gc deleted`. The journal is read more often, so its `noted` objects can know better.
+function pastRows(row, noted) {
   const first = row.release ? `Helm release ${row.release}` : title({ ...row, namespace: "" });
   const name = row.rootCount > 1 ? `${first} and ${number(row.rootCount - 1)} more` : first;
-  const where = row.parts ? `in ${plural(row.parts.length, "namespace")} · ` : place(row);
-  const details = [where, time(row.time), row.isTerminating ? " · still terminating" : "", row.explanation ? ` · ${row.explanation}` : ""];
-  const action = row.command ? command(row.command) :
-    html("small", {}, row.isForgotten ? "the API server has forgotten it" : "it exists again");
-  if (row.uids.length === 1) return singleRow(name, details, action);
-  const rest = row.uids.length - row.objects.length;
-  const content = () => [objectList(row.objects), rest > 0 ? note(`and ${number(rest)} more`) : ""];
-  return rows(row.uid, name, details, row.uids.length - row.rootCount, content, action);
+  const where = row.parts?.length > 1 ? `in ${plural(row.parts.length, "namespace")} · ` : place(row);
+  const details = [where, when(row), row.isTerminating ? " · still terminating" : "", row.explanation ? ` · ${row.explanation}` : ""];
+  const hasComeBack = row.rootCount === 1 && !row.isRecreated && noted.some(({ uid, isRecreated }) => uid === row.uid && isRecreated);
+  const action = row.command && !hasComeBack ? command(row.command) : html("small", {}, row.isNameOnly && !hasComeBack ? "only its name is known" : "it exists again");
+  const uids = new Set(row.uids);
+  const count = Math.max(uids.size - row.rootCount, noted.reduce((sum, { uid, count = 0 }) => sum + (uids.has(uid) ? count : 0), 0));
+  const rest = count + row.rootCount - row.objects.length;
+  if (count + row.rootCount === 1) return singleRow(name, details, action);
+  // Several roots share a row only because of their time, so each object names its own cause.
+  const causeOf = (object) => {
+    const root = row.rootCount > 1 && row.objects.find(({ uid }) => uid === object.cause);
+    return root ? html("span", {}, `with ${title(root)}`) : "";
+  };
+  const listed = row.objects.filter(({ uid }) => row.rootCount > 1 || uid !== row.uid);
+  const content = () => [objectList(listed, causeOf), rest > 0 ? note(`and ${number(rest)} more`) : ""];
+  return rows(row.uid, name, details, count, content, action);
 }
 
 function render({ error, namespace, count, since, causes, causeCount, others, otherCount, past }) {
@@ -154,15 +163,15 @@ function render({ error, namespace, count, since, causes, causeCount, others, ot
     showsAll = !showsAll;
     refresh();
   };
-  const newest = () => [objectList(routine, true), otherCount > others.length ? note("These are among the newest. To find another, search for its name.") : ""];
+  const newest = () => [objectList(routine, undo), otherCount > others.length ? note("These are among the newest. To find another, search for its name.") : ""];
   const pods = runs.reduce((sum, run) => sum + run.count, 0);
   return [
     failure,
     html("table", {},
       html("thead", {}, html("tr", {}, html("th", { scope: "col" }, "Deleted"), html("th", { scope: "col", class: "count" }, "Went with it"))),
-      shownRows.map(pastRows),
+      shownRows.map((row) => pastRows(row, [...causes, ...others])),
       shownCauses.map(causeRows),
-      singles.map((object) => singleRow(title({ ...object, namespace: "" }), [place(object), time(object.time)], undo(object))),
+      singles.map((object) => singleRow(title({ ...object, namespace: "" }), [place(object), when(object)], undo(object))),
       runs.length > 0 ? rows(RUNS, "Runs of CronJobs", plural(runs.length, "Job"), pods, () => objectList(runs)) : "",
       hidden > 0 ? html("tbody", {}, html("tr", {},
         html("td", { colspan: 2, class: "note" }, `and ${plural(hidden, "more deletion")}`))) : "",
@@ -173,9 +182,10 @@ function render({ error, namespace, count, since, causes, causeCount, others, ot
   ];
 }
 
-/// Shows the deletions, and asks for them again if `version` has changed. Calls `onChange` when an answer arrives.
+/// Shows the deletions, and asks for them again if `version` has changed, and for the past if `tick` has.
+/// Calls `onChange` when an answer arrives.
 /// Returns the answers so far: of the journal for the whole cluster and for the chosen namespace, and of the past.
-export function showDeletions(version, onChange) {
+export function showDeletions(version, tick, onChange) {
   refresh = onChange;
   const [namespace, used] = [chosenNamespace(), new Map()];
   const lengths = showsAll ? { causes: LIMITS.at(-1), others: LIMITS.at(-1) } : { causes: CAUSES_READ };
@@ -188,11 +198,12 @@ export function showDeletions(version, onChange) {
   // In minutes, so that the data does not change at each request.
   const since = chosen.since && time(Math.max(Date.parse(chosen.since), Date.parse(chosen.completeSince)));
   const noteworthy = [...everywhere.causes ?? [], ...everywhere.others ?? []].filter((object) => !isRoutine(object));
-  const past = readPast(JSON.stringify([noteworthy.map(({ uid }) => uid), everywhere.volumes?.counts]), onChange);
+  const past = readPast(JSON.stringify([noteworthy.map(({ uid, count }) => [uid, count]), everywhere.volumes?.counts, tick]), onChange);
   const chosenRows = namespace ? rowsIn(past, namespace) : past.rows;
   const isEmpty = past.state !== "loading" && !chosen.error && chosen.count === 0 && causes.length + chosenRows.length === 0;
   replaceBox("deletions", isEmpty ? [`No deletion was seen${namespace && ` in ${namespace}`} since ${time(coveredSince(chosen, past))}.`, ...past.gaps].join(" ") : undefined);
   const data = { ...chosen, volumes: "", lastRead: "", showsAll, namespace, since, causes, past: { rows: chosenRows, gaps: past.gaps }, open: [...open] };
   show("deletions", data, render);
-  return { everywhere, chosen, past };
+  const offersUndo = past.state === "absent" ? noteworthy.some(({ isRecreated }) => !isRecreated) : past.rows.some((row) => row.command);
+  return { everywhere, chosen, past, offersUndo };
 }

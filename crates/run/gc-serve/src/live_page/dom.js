@@ -20,6 +20,11 @@ export function time(text, hasSeconds = false) {
   const day = date.toDateString() === new Date().toDateString() ? {} : { month: "short", day: "numeric" };
   return date.toLocaleString("en", { ...day, hour: "2-digit", minute: "2-digit", second: hasSeconds ? "2-digit" : undefined, hourCycle: "h23" });
 }
+/// When an object was deleted. If only bounds are known, it says so.
+export function when({ time: latest, notBefore, wasSeenLate }) {
+  if (wasSeenLate || Date.parse(notBefore) === 0) return `before ${time(latest)}`;
+  return !notBefore || time(notBefore) === time(latest) ? time(latest) : `between ${time(notBefore)} and ${time(latest)}`;
+}
 export const path = ({ namespace, name }) => (namespace ? `${namespace}/${name}` : name || "(unknown name)");
 /// A volume is named by its claim, because its own name is only a UID. Entries of old journal files have no kind.
 export const title = (object) => object.claim ? `Volume of ${object.claim}` : `${object.kind || object.resource} ${path(object)}`;

@@ -11,12 +11,14 @@ import { disconnect, hasToken, isNetworkError, isSignedIn, readEvents, send, use
 import { expireSearches } from "./slow.js";
 import { namespaceGap, showStuck } from "./stuck.js";
 import { judge, judgeUnknown, knownSince, showVerdict } from "./verdict.js";
-import { showVolumes, withEarlier } from "./volumes.js";
+import { isInDanger, showVolumes, withEarlier } from "./volumes.js";
 
 const RECONNECT_MS = 2000;
 const DELETIONS_AGE_MAX_MS = 60000;
 /// No event shows that a volume has got another policy, so the page asks this often while a claim is being deleted.
 const CLAIMS_AGE_MAX_MS = 5000;
+/// Nor does one show that a deletion was taken back.
+const UNDO_AGE_MAX_MS = 10000;
 
 /// The last event of the stream, for the chosen namespace and the present user.
 let latest;
@@ -26,6 +28,8 @@ let knownAt;
 let failure;
 /// Whether the last answer had a claim that is being deleted.
 let hasGoingClaim = false;
+/// Whether the page offers `undo`.
+let hasOffer = false;
 /// The namespaces that the page has named so far.
 const namespaces = new Set();
 
@@ -63,10 +67,11 @@ function showLatest() {
   if (!latest) return unknown && showVerdict(judgeUnknown(unknown));
   const { status, stuck, deletions } = latest;
   // The event shows when /ui/deleted may have a new answer. Its period also moves, so it is asked now and then.
-  const tick = Math.floor(Date.now() / (hasGoingClaim ? CLAIMS_AGE_MAX_MS : DELETIONS_AGE_MAX_MS));
+  const tick = Math.floor(Date.now() / (hasGoingClaim ? CLAIMS_AGE_MAX_MS : hasOffer ? UNDO_AGE_MAX_MS : DELETIONS_AGE_MAX_MS));
   const version = JSON.stringify([deletions.count, status.allTerminatingCount, stuck.causes.map(({ objects }) => objects), status.notReady, tick]);
-  const { everywhere, chosen, past } = showDeletions(version, showLatest);
+  const { everywhere, chosen, past, offersUndo } = showDeletions(version, hasOffer && tick, showLatest);
   const volumes = withEarlier(everywhere, past, "");
+  hasOffer = offersUndo || volumes.items.some(isInDanger);
   hasGoingClaim = Boolean(volumes.counts.claimTerminating || volumes.counts.namespaceTerminating || everywhere.volumes?.isUnread);
   showVolumes(withEarlier(chosen, past, chosenNamespace()), status.isDryRun ? { items: [] } : status.heldCascades);
   showPeriod(everywhere, past);
@@ -74,7 +79,7 @@ function showLatest() {
   const problems = showProblems(status);
   const gap = unknown ? "The present state is unknown." : namespaceGap(status);
   showQuiet(gap, knownAt);
-  showFound(past, gap, showLatest);
+  showFound(past, gap, status, showLatest);
   const verdict = judge({ status, problems, hasAlarm, deletions: everywhere, past, volumes });
   showVerdict(unknown ? judgeUnknown(unknown, verdict, knownAt) : verdict);
 }

@@ -1,9 +1,10 @@
 // Finds objects that exist, and objects that were deleted.
 
 import { chosenNamespace, searchedText } from "./address.js";
-import { html, link, note, path, show, time, title } from "./dom.js";
+import { html, link, note, path, show, time, title, when } from "./dom.js";
 import { coveredSince } from "./past.js";
 import { get, isConnected } from "./server.js";
+import { unread } from "./stuck.js";
 
 const WEEK_SECONDS = 7 * 86400;
 const DELETED_MAX = 10;
@@ -47,7 +48,7 @@ function deletedObjects({ count, objects, causes }, earlier) {
     const cause = object.cause !== object.uid && causes.find(({ uid }) => uid === object.cause);
     const because = !cause ? "" : cause.wasObserved ? `, because ${title(cause)} was deleted` : `. ${cause.explanation}`;
     return html("li", {}, html("div", {}, title(object),
-      html("small", {}, `${object.isTerminating ? "terminating since" : "deleted"} ${time(object.time)}${because}`)));
+      html("small", {}, `${object.isTerminating ? "terminating since" : "deleted"} ${when(object)}${because}`)));
   };
   const rows = [...earlier.slice(0, DELETED_MAX), ...objects];
   return rows.length === 0 ? "" : [
@@ -57,20 +58,22 @@ function deletedObjects({ count, objects, causes }, earlier) {
   ];
 }
 
-function render({ found, deleted, readAt, earlier, since, gap }) {
+function render({ found, deleted, readAt, earlier, since, gap, scope }) {
   if (found.length + deleted.count + earlier.length > 0) {
     return [found.length === 0 ? "" : html("ul", {}, found.map((it) => html("li", {}, link(it)))), deletedObjects(deleted, earlier)];
   }
   if (gap) return note(`Nothing was found. ${gap}`);
   const where = chosenNamespace() && ` in ${chosenNamespace()}`;
-  return note(`No object${where} with this name was found at ${time(readAt)}, and no deletion of one since ${time(since)}.`);
+  return note(`No object${where} with this name was found at ${time(readAt)}, and no deletion of one since ${time(since)}.${scope}`);
 }
 
 /// Shows the result, and calls `onChange` when it arrives. `gap` says why an empty result proves nothing.
-export function showFound(past, gap, onChange) {
+export function showFound(past, gap, status, onChange) {
   if (!searchedText()) return show("found", "", () => "");
   if (!search.isSent && isConnected()) send(search, onChange);
   if (!search.answer) return show("found", search.error ? `The search has failed: ${search.error}.` : gap || "Searching…", note);
   const { deleted } = search.answer;
-  show("found", { ...search.answer, earlier: fromPast(past, deleted), since: coveredSince(deleted, past), gap }, render);
+  const scope = !status.mayListAll ? " Only what you may list was searched, and only in a namespace that you name, as in shop/web." :
+    unread(status) && ` It may exist all the same: ${unread(status)}.`;
+  show("found", { ...search.answer, earlier: fromPast(past, deleted), since: coveredSince(deleted, past), gap, scope }, render);
 }

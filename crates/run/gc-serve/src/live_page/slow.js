@@ -15,8 +15,8 @@ let expiredAt = 0;
 export const expireSearches = () => { expiredAt = performance.now(); };
 
 /// Returns a function that asks for `path` with `parameters` if its `version` has changed, and then calls its `onChange`.
-/// `onAnswer` gets each answer and the time of its request, and `onError` each error and whether gc-daemon serves the
-/// page itself.
+/// `onAnswer` gets each answer with the time and the version of its request, and `onError` each error and whether
+/// gc-daemon serves the page itself.
 export function slowSearch(path, parameters, onAnswer, onError) {
   let request = { nextAt: 0 };
   let isAbsent = false;
@@ -29,7 +29,7 @@ export function slowSearch(path, parameters, onAnswer, onError) {
     const readAt = Date.now();
     get(path, parameters)
       .then((answer) => {
-        onAnswer(answer, readAt);
+        onAnswer(answer, readAt, version);
         request = { version, askedAt, nextAt: performance.now() + PAUSE_FACTOR * (performance.now() - askedAt) };
       })
       .catch((error) => {

@@ -72,7 +72,7 @@ export function judge({ status, problems, hasAlarm, deletions, past, volumes }) 
     unknown,
   ]);
   const { parts, isUrgent } = judgeVolumes(volumes);
-  const data = parts.length > 0 ? `${sentence(parts)}.` : "";
+  const data = parts.length > 0 ? `${capitalized(sentence(parts))}.` : "";
   const warning = words([data, ["warning", "bad"].includes(level) && finding]);
   if (data) {
     const details = words([level !== "good" && state, incomplete]);

@@ -1,8 +1,7 @@
-// What has become of deleted claims and their volumes. Whether data is at risk, and what saves it, is left to the plugin.
+// What has become of deleted claims and their volumes. The server judges each disk, as for `kubectl gc deleted`.
 
-import { button, byId, command, html, link, note, number, path, plural, show, time, title } from "./dom.js";
+import { button, byId, command, html, link, note, number, path, plural, show, time, title, when } from "./dom.js";
 import { hasData } from "./holds.js";
-import { isSameDisk } from "./past.js";
 
 /// This many rows of a list are shown until the user asks for all.
 const ROWS = 4;
@@ -18,27 +17,26 @@ const fates = {
   volumeTerminating: "volume is terminating",
   volumeReclaiming: "claim is gone, volume is terminating",
   volumeRemains: "claim was deleted, volume exists",
-  destroyed: "destroyed, with its disk",
-  volumeDeleted: "volume is gone, state of its disk is unknown",
   claimDeleted: "claim is gone",
 };
+const isSameDisk = (first, second) =>
+  Boolean(first.claim && first.claim.uid === second.claim?.uid || first.volume && first.volume.name === second.volume?.name);
+/// Whether its data can still be saved, and nothing keeps it meanwhile.
+export const isInDanger = ({ risk, state }) => risk === "canBeSaved" && !["keptForNow", "keptWithoutLimit"].includes(state);
 const sum = (counts, names) => names.reduce((total, name) => total + (counts[name] ?? 0), 0);
 
 /// Adds `disks` that an earlier source has shown. They say what the items of `all` lack: the journal knows a volume's
-/// claim only if the volume is named after it, and nothing about its policy.
+/// claim only if the volume is named after it, and nothing about the policy of a deleted one.
 function addDisks(all, disks, readAt, isCut) {
   for (const disk of disks) {
     const known = all.items.filter((item) => isSameDisk(item, disk));
-    for (const item of known) {
-      item.claim ??= disk.claim;
-      // A live item says whether it is doomed. A warning stays until one does, but good news does not.
-      if (item.isDoomed !== undefined || GONE.includes(item.fate)) continue;
-      if (disk.isRetained || disk.reclaimPolicy === "Retain") item.isDoomed = false;
-      else if (disk.isDoomed || disk.keptUntil) Object.assign(item, { isDoomed: Boolean(disk.isDoomed), keptUntil: disk.keptUntil, readAt });
-    }
+    // What is gone does not change. Without a list of the volumes, a warning stays, but good news does not.
+    const isBetter = (item) => !item.reclaimPolicy && (GONE.includes(disk.fate) && item.fate !== "destroyed" ||
+      item.state === "unknown" && disk.risk === "canBeSaved");
     // The journal counts the disks that it does not name.
-    if (known.length > 0 || isCut) continue;
-    all.items.push({ ...disk, isRetained: false, hasRetain: false, readAt });
+    if (known.length === 0 ? isCut : !known.every(isBetter)) continue;
+    for (const { fate } of known) all.counts[fate] -= 1;
+    all.items = [...all.items.filter((item) => !known.includes(item)), { ...disk, isRetained: false, hasRetain: false, readAt }];
     all.counts[disk.fate] = (all.counts[disk.fate] ?? 0) + 1;
   }
 }
@@ -46,7 +44,7 @@ function addDisks(all, disks, readAt, isCut) {
 /// The volumes of an answer of /ui/deleted, with the disks of the past in `namespace`, which is empty for all. While
 /// the volumes cannot be listed, the last list that has succeeded counts too.
 export function withEarlier({ volumes: { counts = {}, items = [], isUnread } = {}, lastRead }, past, namespace) {
-  const all = { counts: { ...counts }, items: items.map((item) => ({ ...item })) };
+  const all = { counts: { ...counts }, items };
   const sources = [{ readAt: past.readAt, disks: past.volumes.filter(({ claim }) => !namespace || claim?.namespace === namespace) }];
   if (isUnread && lastRead) sources.push(lastRead);
   sources.sort((first, second) => second.readAt - first.readAt);
@@ -54,9 +52,9 @@ export function withEarlier({ volumes: { counts = {}, items = [], isUnread } = {
   return all;
 }
 
-/// Whether a disk that was to be destroyed in the `earlier` items is now retained.
-export const hasKeptDisk = (earlier, items) =>
-  items.some((item) => item.hasRetain && earlier.some((old) => old.isDoomed && isSameDisk(old, item)));
+/// Whether a disk that was in danger in the `earlier` items is now retained, or has its claim back.
+export const hasSavedDisk = (earlier, items) =>
+  earlier.some((old) => isInDanger(old) && items.every((item) => !isSameDisk(old, item) || item.reclaimPolicy === "Retain"));
 
 /// The parts of the first line that concern data, and whether a user should act now.
 export function judgeVolumes({ counts = {}, items = [] } = {}) {
@@ -66,7 +64,9 @@ export function judgeVolumes({ counts = {}, items = [] } = {}) {
   const going = sum(counts, OF_CLAIMS);
   const doomed = items.filter(({ fate, isDoomed }) => isDoomed && OF_CLAIMS.includes(fate)).length;
   const retained = items.filter(({ isRetained }) => isRetained).length;
+  const released = items.filter((item) => item.fate === "volumeRemains" && isInDanger(item)).length;
   const others = [
+    released && `the data of ${plural(released, "deleted claim")} may be destroyed at any moment`,
     were(counts.destroyed, "volume", "destroyed"),
     were(counts.volumeDeleted, counts.destroyed ? "more volume" : "volume", "deleted"),
     were(counts.claimDeleted, "claim", "deleted"),
@@ -81,32 +81,32 @@ export function judgeVolumes({ counts = {}, items = [] } = {}) {
     retained && `${plural(retained, "disk")} ${retained === 1 ? "is" : "are"} kept`,
     expiries.length && `${plural(expiries.length, "disk")} in the trash will be destroyed ${expiries.length === 1 ? "at" : "from"} ${time(expiries[0])}`,
   ];
-  // A claim that is known to have no volume has no such command.
-  const isUrgent = items.some(({ fate, retainCommand, isRetained }) => retainCommand && !isRetained && [...OF_CLAIMS, "volumeTerminating"].includes(fate));
+  const isUrgent = items.some((item) => isInDanger(item) || item.hasRetain && !item.isRetained);
   return { parts: parts.filter((part) => part), isUrgent };
 }
 
-function row({ time: since, fate, claim, volume, cause, keptUntil, isDoomed, isRetained, hasRetain, readAt }) {
+function row(item) {
+  const { fate, state, description, claim, volume, cause, keptUntil, isDoomed, isRetained, hasRetain, readAt } = item;
   const name = !claim ? `Volume ${volume.name}` : `${volume ? "Volume of" : "Claim"} ${path(claim)}`;
   const existing = !GONE.includes(fate) && (OF_CLAIMS.includes(fate) ? claim : volume);
   // No claim can come back into a deleted namespace.
   const deleted = cause?.kind === "Namespace" ? cause : fate === "volumeTerminating" ? volume : claim ?? volume;
   const details = [
-    time(since),
+    keptUntil ? `kept until ${time(keptUntil)}` : fates[fate] && description,
+    when(item),
     cause && `with ${title(cause)}`,
-    keptUntil && `kept until ${time(keptUntil)}`,
-    hasRetain && "its volume has the policy Retain",
     hasRetain && !isRetained && "its command says why that may not be enough",
     readAt && existing && `as of ${time(readAt)}`,
   ];
   const badge = isRetained ? html("span", { class: "badge Kept" }, "Disk is kept") :
     hasRetain ? html("span", { class: "badge Unknown" }, "Retained, but in doubt") :
-    isDoomed && OF_CLAIMS.includes(fate) ? html("span", { class: "badge Stuck" }, "Will be destroyed") : "";
+    isDoomed && OF_CLAIMS.includes(fate) ? html("span", { class: "badge Stuck" }, "Will be destroyed") :
+    state === "reclaiming" ? html("span", { class: "badge Stuck" }, "At risk") : "";
   return html("li", { title: volume?.name ?? "" },
     html("div", {},
       existing ? link(existing, name) : html("b", {}, name),
       badge,
-      html("small", {}, html("strong", { class: fate }, keptUntil ? "volume is in the trash" : fates[fate]), details.map((detail) => detail ? ` · ${detail}` : ""))),
+      html("small", {}, html("strong", { class: fate }, keptUntil ? "volume is in the trash" : fates[fate] ?? description), details.map((detail) => detail ? ` · ${detail}` : ""))),
     existing ? command(deleted.undoCommand) : "");
 }
 

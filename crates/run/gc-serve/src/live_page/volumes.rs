@@ -2,13 +2,10 @@
 
 use std::time::Duration;
 
-use gc_api::ObjectExt;
-use gc_client::{ApiResource, Client, ListQuery, Request};
-use gc_graph::Uid;
-use gc_journal::journal::{DeletedVolume, Fate, Volumes};
-use gc_loss::volume::{Disk, DiskLoss, Reclaim, Volume, keys};
+use gc_client::{ApiResource, Client, ListQuery};
+use gc_journal::journal::Volumes;
+use gc_loss::volume::{DiskLoss, DriverObject, Phase, Volume};
 use gc_threads::lock;
-use hashbrown::HashMap;
 use serde_json::{Value, json};
 
 use crate::pages::Pages;
@@ -17,102 +14,54 @@ use crate::pages::Pages;
 const DISKS_MAX: usize = 20;
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// `volumes` as they are now, with `isDoomed`, `hasRetain`, `isRetained` and `keptUntil`, and with those in the trash
-/// whose namespaces are wanted. `None` if volumes cannot be listed.
+/// `volumes` as `kubectl gc deleted` judges them, with those that wait to be destroyed in the wanted namespaces. Without
+/// a `client`, the viewer may not see volumes.
 pub(super) fn present_state(
     mut volumes: Volumes,
-    client: &Client,
+    client: Option<&Client>,
     pages: &Pages,
     is_wanted: &dyn Fn(&str) -> bool,
-) -> Option<Value> {
-    let client = client.with_response_timeout(READ_TIMEOUT);
-    let objects = if volumes.items.is_empty() { list_trashed(&client) } else { list_all(&client) }?;
-    let live: Vec<Volume<'_>> = objects.iter().map(Volume::new).collect();
-    volumes.add_trashed(&live, is_wanted);
-    volumes.compare(&live);
-
-    let by_name: HashMap<&str, &Volume<'_>> = live.iter().map(|volume| (volume.name, volume)).collect();
-    let expiring: Vec<Disk> =
-        live.iter().filter(|volume| volume.can_expire()).filter_map(Volume::disk).collect();
+) -> Value {
+    let client = client.map(|client| client.with_response_timeout(READ_TIMEOUT));
+    let objects = client.as_ref().and_then(|client| list(client, !volumes.items.is_empty()));
+    let live: Vec<Volume<'_>> = objects.iter().flatten().map(Volume::new).collect();
     let now_s = jiff::Timestamp::now().as_second();
-    let mut answer = json!(volumes);
-    for (item, fields) in volumes.items.iter().zip(answer["items"].as_array_mut()?) {
-        if let Some(volume) = item.volume.as_ref().and_then(|volume| by_name.get(&*volume.name)) {
-            fields["isDoomed"] = is_doomed(item, volume).into();
-            fields["isRetained"] = is_retained(item, volume, &expiring).into();
-            fields["hasRetain"] = (loses_claim(item, volume) && volume.policy == Reclaim::Retain).into();
-        }
+    volumes.add_waiting(&live, now_s, is_wanted);
+    let mut reads = 0;
+    let items = volumes.judge(objects.is_some().then_some(&live), now_s, &mut |volume| {
+        let wanted = volume.driver_object()?;
+        reads += 1;
+        disk_loss(client.as_ref().filter(|_| reads <= DISKS_MAX), pages, wanted)
+    });
+    let mut answer = json!({"counts": volumes.counts, "items": items});
+    if client.is_some() && objects.is_none() {
+        answer["isUnread"] = true.into();
     }
-    let has_outlived = |fate: Fate| matches!(fate, Fate::VolumeRemains | Fate::VolumeReclaiming);
-    let items = volumes.items.iter().zip(answer["items"].as_array_mut()?);
-    for (position, (item, fields)) in items.filter(|(item, _)| has_outlived(item.fate)).enumerate() {
-        let Some(volume) = item.volume.as_ref().and_then(|volume| by_name.get(&*volume.name)) else {
-            continue;
-        };
-        if DISKS_MAX <= position && volume.driver_object().is_some() {
-            continue;
-        }
-        match (disk_loss(&client, pages, volume), volume.fate(now_s).until()) {
-            (Some(loss), _) if loss.is_certain => {
-                fields["fate"] = "destroyed".into();
-                fields["retainCommand"] = "".into();
-            }
-            (None, Some(until)) => fields["keptUntil"] = until.into(),
-            _ => {}
-        }
-    }
-    Some(answer)
+    answer
 }
 
-/// Whether the volume is bound to the item's claim, and that is being deleted.
-fn loses_claim(item: &DeletedVolume, volume: &Volume<'_>) -> bool {
-    let is_going = matches!(item.fate, Fate::ClaimTerminating | Fate::NamespaceTerminating);
-    let is_bound = item.claim.as_ref().map(|claim| claim.uid.clone()) == volume.claim_uid().map(Uid::new);
-    is_going && is_bound
-}
-
-/// Whether the data is destroyed as soon as the claim is gone.
-fn is_doomed(item: &DeletedVolume, volume: &Volume<'_>) -> bool {
-    let is_left_to_trash = volume.object.label(keys::LABEL) == Some("true");
-    loses_claim(item, volume)
-        && volume.goes_with_claim()
-        && !is_left_to_trash
-        && volume.possible_loss().is_none()
-}
-
-/// Whether the disk stays when the claim is gone. `expiring` are the disks that other volumes can destroy.
-fn is_retained(item: &DeletedVolume, volume: &Volume<'_>, expiring: &[Disk]) -> bool {
-    loses_claim(item, volume)
-        && volume.policy == Reclaim::Retain
-        && volume.possible_loss().is_none()
-        && !volume.is_exposed_despite_retain()
-        && volume.disk().is_none_or(|disk| !expiring.iter().any(|other| other.may_be(&disk)))
-}
-
-fn resource() -> ApiResource {
-    ApiResource { namespaced: false, ..ApiResource::new("", "v1", "persistentvolumes", "PersistentVolume") }
-}
-
-fn list_all(client: &Client) -> Option<Vec<Value>> {
+/// `None` if the list fails. An open page asks all day, so the bound volumes are kept only if they are needed.
+fn list(client: &Client, needs_bound: bool) -> Option<Vec<Value>> {
+    let resource = ApiResource {
+        namespaced: false,
+        ..ApiResource::new("", "v1", "persistentvolumes", "PersistentVolume")
+    };
     let mut objects = Vec::new();
-    client.list_objects(&resource(), "", &mut |object| objects.push(object)).ok()?;
+    let mut keep = |object: Value| {
+        let volume = Volume::new(&object);
+        if needs_bound || volume.is_in_trash || volume.phase == Phase::Released {
+            objects.push(object);
+        }
+    };
+    client.list_objects(&resource, "", &mut keep).ok()?;
     Some(objects)
 }
 
-/// An open page asks for this all day, so the API server answers from its cache.
-fn list_trashed(client: &Client) -> Option<Vec<Value>> {
-    let path = format!("{}?labelSelector={}%3Dkept&resourceVersion=0", resource().path("", ""), keys::LABEL);
-    let response = client.send_ok(&Request::get(&path, "application/json")).ok()?;
-    let mut list: Value = serde_json::from_slice(&response.body).ok()?;
-    Some(std::mem::take(list.get_mut("items")?.as_array_mut()?))
-}
-
-fn disk_loss(client: &Client, pages: &Pages, volume: &Volume<'_>) -> Option<DiskLoss> {
-    let wanted = volume.driver_object()?;
+fn disk_loss(client: Option<&Client>, pages: &Pages, wanted: DriverObject) -> Option<DiskLoss> {
     let resource = lock(&pages.sources.state).kinds().resolve_in_group(&wanted.group, &wanted.kind).cloned();
     let query = ListQuery { name: &wanted.name, is_metadata_enough: true, ..ListQuery::default() };
     let mut objects = Vec::new();
     let listed =
-        resource.and_then(|it| client.list_selected(&it, query, &mut |object| objects.push(object)).ok());
+        resource.and_then(|it| client?.list_selected(&it, query, &mut |object| objects.push(object)).ok());
     wanted.loss(listed.map(|_| &objects[..]))
 }

@@ -10,10 +10,9 @@ const NO_DIAGNOSIS = { state: "loading", causes: [], data: [], gaps: [] };
 const searches = new Map();
 
 function newSearch(namespace) {
-  const search = { diagnosis: NO_DIAGNOSIS, groups: [] };
-  const onAnswer = (answer, readAt) => {
-    const finalizers = search.groups.map(({ finalizer }) => finalizer);
-    search.diagnosis = { ...answer, state: "read", readAt, finalizers };
+  const search = { diagnosis: NO_DIAGNOSIS };
+  const onAnswer = (answer, readAt, version) => {
+    search.diagnosis = { ...answer, state: "read", readAt, earlier: JSON.parse(version) };
   };
   const onError = (error, isAbsent) => {
     // The last answer stays, with its warnings.
@@ -25,12 +24,11 @@ function newSearch(namespace) {
 }
 
 /// Returns the answer so far for `namespace`, which is empty for all. Asks again if the `groups` of /ui/stuck have
-/// changed, and then calls `onChange`. The answer has the `finalizers` that the groups had when it arrived.
+/// changed, and then calls `onChange`. The answer has the `earlier` groups, for which it was asked.
 export function readDiagnosis(namespace, groups, onChange) {
   if (!searches.has(namespace)) searches.set(namespace, newSearch(namespace));
   const search = searches.get(namespace);
-  search.groups = groups;
-  const version = JSON.stringify(groups.map(({ finalizer, count, objects }) => [finalizer, count, objects.map(({ uid }) => uid)]));
+  const version = JSON.stringify(groups.map(({ finalizer, count, objects }) => ({ finalizer, count, objects: objects.map(({ uid }) => ({ uid })) })));
   if (groups.length > 0) search.ask(version, onChange);
   return search.diagnosis;
 }

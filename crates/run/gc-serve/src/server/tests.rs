@@ -21,6 +21,7 @@ pub(crate) fn pages() -> Pages {
     Pages {
         watched_namespace: String::new(),
         client: None,
+        storage: Arc::default(),
         trash: None,
         sources: sources.clone(),
         lease: None,

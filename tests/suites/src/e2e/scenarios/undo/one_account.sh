@@ -92,7 +92,7 @@ agree() {
 page_offers() {
     local row wanted=$2
     row=$(jq -c "first(.[] | select(any(.objects[]; .name == \"$1\")))" page.rows)
-    [[ $(jq .rootCount <<< "$row") == 1 ]] || wanted="kubectl gc undo$(jq -r '.namespaces | select(length == 1) | " -n " + .[0]' <<< "$row")"
+    [[ $(jq .rootCount <<< "$row") == 1 ]] || wanted="kubectl gc undo$(jq -r '.confinedTo | select(. != "") | " -n " + .' <<< "$row")"
     wanted+=" --kubeconfig=$KUBECONFIG --context=$(kubectl config current-context)"
     [[ $(jq -r .command <<< "$row") == "$wanted" ]] || fail "the page does not offer $wanted for $1: $(cat page.rows)"
 }
