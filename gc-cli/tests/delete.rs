@@ -15,6 +15,7 @@ use crate::world::{apply, check_with, run_with, start};
 
 const FINALIZER: &str = "example.com/clean";
 const WIDGETS: &str = "define Widget widgets.example.com";
+const ROLE_BINDINGS: &str = "define RoleBinding rolebindings.rbac.authorization.k8s.io";
 
 fn create(server: &mut ApiServer, path: &str, object: &Value) {
     let request = Request::new(Method::Post, path).json(object).from_agent("world");
@@ -105,6 +106,7 @@ fn writes(front: &Front) -> String {
         let writes = server.requests().filter(|it| it.method != Method::Get && it.user_agent != "world");
         // `why` checks with an empty dry run whether updates are refused.
         let writes = writes.filter(|it| it.method != Method::Patch || !it.target.ends_with("?dryRun=All"));
+        let writes = writes.filter(|it| !it.target.ends_with("/selfsubjectaccessreviews"));
         writes.map(|it| format!("{:?} {} {}\n", it.method, it.target, it.code)).collect()
     })
 }
@@ -197,11 +199,16 @@ fn stranded_objects_stop_it_unless_included_or_accepted() {
         > DELETED       COUNT   NAMES
         > ClusterRole   1       widget-operator
         >
+        > Stranded: clusterrolebinding.rbac.authorization.k8s.io/widget-operator
+        >   Need      the role widget-operator
+        >   Deleted   clusterrole.rbac.authorization.k8s.io/widget-operator
+        >   Effect    their subjects lose these permissions
+        >
         > Stranded: widget.example.com/a
         >   Need      widget-operator, for the finalizer example.com/clean
         >   Deleted   clusterrole.rbac.authorization.k8s.io/widget-operator
         >   Effect    when they are deleted, they stay terminating
-        > error: the deletion would strand widget.example.com/a; to delete these too, add --include-stranded; to accept that, add --allow-stranded
+        > error: the deletion would strand clusterrolebinding.rbac.authorization.k8s.io/widget-operator, widget.example.com/a; leave out the role, or select its bindings too; to accept that, add --allow-stranded
         > exit status 3
         $ delete deploy/widget-operator -n system --include-stranded
         > NOT KNOWN
@@ -787,6 +794,43 @@ fn claim_in_use_is_not_deleted() {
     assert!(preview.contains("Stranded: pod/db-0\n") && preview.ends_with("exit status 2\n"), "{preview}");
     assert_eq!(delete(&front, "pvc/data --include-stranded", 3, "would strand pod/db-0"), [""; 0]);
     assert_eq!(delete(&front, "pvc/data pod/db-0 --wait=false", 0, "All requests").len(), 2);
+}
+
+#[test]
+fn role_in_use_is_not_deleted() {
+    let front =
+        cluster(&format!("ns/shop\nns/other\ndefine Role roles.rbac.authorization.k8s.io\n{ROLE_BINDINGS}"));
+    let add = |place: &str, kind: &str, name: &str, role: &str| {
+        let (role_kind, role) = role.split_once('/').unwrap_or_default();
+        let object = json!({
+            "apiVersion": "rbac.authorization.k8s.io/v1", "kind": kind, "metadata": {"name": name},
+            "roleRef": {"kind": role_kind, "name": role},
+        });
+        let path = format!("/apis/rbac.authorization.k8s.io/v1/{place}{}s", kind.to_lowercase());
+        front.with(|server| create(server, &path, &object));
+    };
+    add("", "ClusterRole", "ops", "");
+    add("namespaces/shop/", "Role", "ops", "");
+    add("", "ClusterRoleBinding", "team", "ClusterRole/ops");
+    add("namespaces/other/", "RoleBinding", "tenant", "ClusterRole/ops");
+    add("namespaces/other/", "RoleBinding", "unrelated", "Role/ops");
+    add("namespaces/shop/", "RoleBinding", "local", "Role/ops");
+    let bindings = "strand clusterrolebinding.rbac.authorization.k8s.io/team, \
+                    rolebinding.rbac.authorization.k8s.io/tenant -n other; leave out the role";
+    assert_eq!(delete(&front, "clusterrole/ops --include-stranded", 3, bindings), [""; 0]);
+    assert_eq!(delete(&front, "role/ops", 3, "strand rolebinding.rbac.authorization.k8s.io/local;"), [""; 0]);
+    assert_eq!(delete(&front, "role/ops rolebinding/local", 0, "Done.").len(), 2);
+}
+
+#[test]
+fn user_does_not_delete_own_permissions() {
+    let front =
+        cluster(&format!("{ROLE_BINDINGS}\ncm/a @shop\nrolebindings/ci @shop\nrolebindings/app @shop"));
+    let reason = r#"RBAC: allowed by RoleBinding "ci/shop" of ClusterRole "admin" to User "ci""#;
+    let review = Effect::Json(json!({"status": {"allowed": true, "reason": reason}}));
+    front.with(|server| server.faults.push(FaultRule::new("*/selfsubjectaccessreviews", review)));
+    assert_eq!(delete(&front, "cm/a rolebinding/ci --allow-stranded", 3, "would lock you out"), [""; 0]);
+    assert_eq!(delete(&front, "cm/a rolebinding/app", 0, "Done.").len(), 2);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use gc_assess::Loss;
-use gc_graph::Uid;
+use gc_graph::{Node, Uid};
 use gc_inventory::Inventory;
 
 use crate::index::Index;
@@ -24,11 +24,15 @@ pub fn stranded(plan: &Plan, is_ignored: impl Fn(&Uid) -> bool) -> Vec<Uid> {
 
 /// The stranded objects that `--include-stranded` adds. A built-in object with a finalizer is left out: an operator can
 /// put its finalizer on a namespace or a Secret that has nothing else to do with it. So are the users of storage: a pod
-/// would be replaced, and a claim has data.
+/// would be replaced, and a claim has data. And a binding may be the user's own.
 pub fn includable(inventory: &Inventory, plan: &Plan) -> BTreeSet<Uid> {
     let (index, mut objects) = (Index::new(inventory), BTreeSet::new());
     let is_custom = |uid: &Uid| inventory.graph().get(uid).and_then(|it| index.definition_of(it)).is_some();
-    for stranded in plan.stranded.iter().filter(|it| !it.is_circular && it.reason != Reason::Storage) {
+    for stranded in plan
+        .stranded
+        .iter()
+        .filter(|it| !it.is_circular && !matches!(it.reason, Reason::Storage | Reason::Role))
+    {
         let listed = stranded.objects.iter().filter(|it| inventory.graph().get(it).is_some());
         let is_of_finalizer = matches!(stranded.reason, Reason::Finalizer(_));
         objects.extend(listed.filter(|it| !is_of_finalizer || is_custom(it)).cloned());
@@ -44,4 +48,12 @@ pub fn new_losses<'a>(losses: &'a [Loss], shown: &BTreeSet<Uid>) -> Vec<&'a Loss
 /// The objects that a later plan waits for, although reads have shown them to be `gone`.
 pub fn listed_although_gone(plan: &Plan, gone: &BTreeSet<Uid>) -> Vec<Uid> {
     plan.stages.iter().flat_map(|stage| &stage.awaited).filter(|uid| gone.contains(uid)).cloned().collect()
+}
+
+/// Whether the `reason` of an access review in `namespace` names an object. RBAC writes, for example: `allowed by
+/// RoleBinding "ci/shop" of Role "deploy" to ServiceAccount "ci/shop"`.
+pub fn is_named_by_rbac(node: Node<'_>, reason: &str, namespace: &str) -> bool {
+    let (kind, name) = (node.kind(), node.name());
+    reason.contains(&format!(" {kind} \"{name}/{}\"", node.namespace()))
+        || ["", namespace].contains(&node.namespace()) && reason.contains(&format!(" {kind} \"{name}\""))
 }

@@ -20,6 +20,8 @@ pub enum Reason {
     Conversion,
     /// They are pods that mount a claim, or claims that are bound to a volume.
     Storage,
+    /// They are bindings that refer to a role.
+    Role,
 }
 
 /// Objects that have to be gone before a program is deleted.

@@ -61,7 +61,7 @@ pub(crate) struct Flags {
     /// Also delete the objects whose manifest has the annotation helm.sh/resource-policy: keep.
     #[arg(long)]
     include_kept: bool,
-    /// Delete although other objects lose a controller, a Service or storage that they need.
+    /// Delete although other objects lose a controller, a Service, storage or a role that they need.
     #[arg(long)]
     allow_stranded: bool,
     /// Delete although you may not list some resources, or their API or conversion webhook is down. Their objects are

@@ -3,6 +3,7 @@
 mod controllers;
 mod print;
 mod protection;
+mod roles;
 mod services;
 mod survey;
 mod table;

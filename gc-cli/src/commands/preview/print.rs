@@ -201,6 +201,7 @@ impl<'a> Description<'a> {
                 provider.clone(),
                 "it stays terminating while they use it, and goes with them; this cannot be taken back",
             ),
+            Reason::Role => (provider.clone(), "their subjects lose these permissions"),
             Reason::Conversion => {
                 (format!("{provider}, for conversions"), "they cannot be read or deleted in other versions")
             }

@@ -9,7 +9,7 @@ use gc_uninstall::services::LostServices;
 use gc_uninstall::{Plan, can_serve};
 
 use super::controllers::{self, Held};
-use super::{protection, services, volumes};
+use super::{protection, roles, services, volumes};
 use crate::cluster::{ClusterView, Gap, Outline};
 use crate::diagnosis;
 use crate::loss::{Assessor, Consequences, Reads, Request};
@@ -50,6 +50,7 @@ impl Survey {
                 assessment = assess(cluster, &mut assessor);
             }
             (needs, lost_services) = services::needs(cluster, &assessment.deleted);
+            needs.extend(roles::needs(cluster, &assessment.deleted));
             unchecked = &cluster.gaps.forbidden() - &forbidden;
             cluster.gaps.remove(Gap::is_forbidden);
             cluster.gaps.extend(forbidden.into_iter().map(Gap::Forbidden));
