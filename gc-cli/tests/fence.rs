@@ -6,7 +6,7 @@ use expect_test::expect;
 use gc_tests::sim::ApiServer;
 use serde_json::{Value, json};
 
-use crate::storage::{Site, VOLUMES, delete, finalize, patch};
+use crate::storage::{Site, VOLUMES, delete, finalize, is_terminating, patch};
 
 const KEEP: &str = "--keep-volumes --yes --save DIR/saved.yaml";
 const RESTORE: &str = "restore -f DIR --yes";
@@ -282,4 +282,80 @@ fn x10_fence_that_somebody_has_undone_is_an_error() {
         }
     });
     assert!(output.contains("data may be lost") && output.ends_with("exit status 1\n"), "{output}");
+}
+
+#[test]
+fn x10_unknown_finalizer_may_delete_the_claims_of_its_pods() {
+    let site = Site::new(
+        "define Widget widgets.example.com
+        widgets/db @shop finalizers=[acme.example/storage]
+        widgets/scaler @shop finalizers=[finalizer.keda.sh]
+        disk shop/data Delete
+        disk shop/stopped Delete
+        disk shop/other Delete
+        uses pod/db-0 @shop data
+        uses pod/web @shop other
+        controls widgets.example.com/db pod/db-0 @shop
+        controls widgets.example.com/scaler pod/web @shop",
+    );
+    let labels = json!({"metadata": {"labels": {"instance": "db"}}});
+    site.front
+        .with(|server| patch(server, "/api/v1/namespaces/shop/persistentvolumeclaims/stopped", &labels));
+    assert!(!site.run("preview delete widget/scaler").contains("DESTROYED"));
+    assert!(site.run("preview delete widget/db").contains("persistentvolumeclaim/data: in"));
+    expect![[r#"
+        DESTROYED FOR GOOD
+          Perhaps the volume and its data (an unknown finalizer may delete the claim):
+            persistentvolumeclaim/data: in persistentvolume/disk-data
+            persistentvolumeclaim/stopped: in persistentvolume/disk-stopped
+
+        NOT KNOWN
+          What the finalizer acme.example/storage destroys with widget.example.com/db
+
+        DELETED   COUNT   NAMES
+        Pod       1       db-0
+        Widget    1       db
+
+        WAITS FOR FINALIZER    COUNT   CONTROLLER
+        acme.example/storage   1       unknown; nothing shows who has added the finalizer, and no workload was found for it
+
+        To keep the data of the volumes for a restore, add --keep-volumes.
+        error: the deletion may destroy the data of persistentvolumeclaim/data, persistentvolumeclaim/stopped; to keep the volumes, add --keep-volumes; to accept the loss, add --allow-data-loss
+        exit status 3
+    "#]].assert_eq(&site.run("delete widget/db --yes"));
+
+    let output = site.run_beside(&format!("delete widget/db {KEEP}"), |server| {
+        if server.object("widgets.example.com", "shop", "db").is_some_and(|it| is_terminating(&it)) {
+            delete_claim(server, "data");
+            finalize(server, "/apis/example.com/v1/namespaces/shop/widgets/db");
+        }
+    });
+    assert!(site.volumes().starts_with("disk-data Retain Released"), "{output}");
+}
+
+#[test]
+fn replica_that_is_back_with_another_disk_is_named() {
+    let site = Site::new("disk shop/data-0 Retain\ndisk shop/data-1 Retain\ndisk shop/data-2 Retain");
+    let release = |claim: &str, time: &str| {
+        site.apply(&format!("delete persistentvolumeclaim/{claim} @shop"));
+        let status = json!({"status": {"lastPhaseTransitionTime": time}});
+        site.front
+            .with(|server| patch(server, &format!("/api/v1/persistentvolumes/disk-{claim}/status"), &status));
+    };
+    // The third replica was removed long before.
+    release("data-2", "2020-01-01T00:00:00Z");
+    for claim in ["data-0", "data-1"] {
+        release(claim, "2020-01-02T00:00:00Z");
+        let body = json!({"metadata": {"name": claim}, "spec": {"volumeName": format!("a-new-{claim}")}});
+        site.apply(&format!(
+            "post /api/v1/namespaces/shop/persistentvolumeclaims {body}\nvolume pv/a-new-{claim} shop/{claim} Retain"
+        ));
+    }
+    assert!(site.run("restore pv/disk-data-0 --replace --yes").contains("add pv/disk-data-1\n"));
+    let output = site.run("undo pvc/data-0 --replace --yes");
+    assert!(output.contains("still lacks its old disk: persistentvolumeclaim/data-1 -n shop."), "{output}");
+    assert!(output.contains("restore pv/disk-data-0 pv/disk-data-1 --replace"), "{output}");
+    assert!(output.ends_with("exit status 2\n"), "{output}");
+    let output = site.run("restore pv/disk-data-0 pv/disk-data-1 --replace --yes");
+    assert!(site.volumes().contains("disk-data-0 Retain Bound, disk-data-1 Retain Bound"), "{output}");
 }

@@ -109,9 +109,12 @@ impl Site {
     pub fn reconcile(&self, server: &mut ApiServer) {
         for pod in server.objects("pods") {
             let owner = pod["metadata"]["ownerReferences"][0]["name"].as_str();
-            if is_terminating(&pod)
-                || owner.is_some_and(|name| server.object("statefulsets.apps", "shop", name).is_none())
-            {
+            let is_gone = |name| {
+                ["statefulsets.apps", "widgets.example.com"]
+                    .iter()
+                    .all(|kind| server.object(kind, "shop", name).is_none())
+            };
+            if is_terminating(&pod) || owner.is_some_and(is_gone) {
                 delete(server, &path("pods", &pod));
             }
         }

@@ -16,6 +16,8 @@ enum Fate {
     DeletedAtOnce,
     /// The operator deletes it after the last run.
     DeletedLater,
+    /// A pod of the operator's object mounts it, and the operator deletes it as soon as that object is deleted.
+    Mounted,
 }
 
 #[derive(Clone, Debug)]
@@ -34,7 +36,14 @@ struct Interruption {
 }
 
 fn disk() -> impl Strategy<Value = Disk> {
-    let fates = vec![Fate::Stays, Fate::Selected, Fate::Terminating, Fate::DeletedAtOnce, Fate::DeletedLater];
+    let fates = vec![
+        Fate::Stays,
+        Fate::Selected,
+        Fate::Terminating,
+        Fate::DeletedAtOnce,
+        Fate::DeletedLater,
+        Fate::Mounted,
+    ];
     (
         prop::sample::select(vec!["Delete", "Delete", "Recycle", "Retain"]),
         prop::sample::select(fates),
@@ -75,6 +84,8 @@ fn site(disks: &[Disk], has_finalizer: bool) -> (Site, String) {
         } else if *fate == Fate::Terminating {
             site.apply(&format!("uses pod/p{n} @shop c{n}\ndelete persistentvolumeclaim/c{n} @shop"));
             command += &format!(" pod/p{n}");
+        } else if *fate == Fate::Mounted {
+            site.apply(&format!("uses pod/p{n} @shop c{n}\ncontrols widgets.example.com/db pod/p{n} @shop"));
         }
     }
     (site, command)
@@ -96,6 +107,20 @@ proptest! {
     ) {
         check(&disks, &interruptions, has_finalizer);
     }
+
+    #[test]
+    fn x10_mounted_disks_need_consent(disks in prop::collection::vec(disk(), 1..6), orphans: bool) {
+        let (site, _) = site(&disks, true);
+        let cascade = if orphans { "orphan" } else { "background" };
+        let output = site.run(&format!("delete widget/db --cascade={cascade} --dry-run"));
+        let mut is_refused = false;
+        for (n, disk) in disks.iter().enumerate() {
+            let is_at_stake = disk.fate == Fate::Mounted && disk.policy != "Retain";
+            assert_eq!(output.contains(&format!("persistentvolumeclaim/c{n}:")), is_at_stake, "{output}");
+            is_refused |= is_at_stake;
+        }
+        assert_eq!(output.ends_with("exit status 3\n"), is_refused, "{output}");
+    }
 }
 
 fn check(disks: &[Disk], interruptions: &[Interruption], has_finalizer: bool) {
@@ -112,6 +137,7 @@ fn check(disks: &[Disk], interruptions: &[Interruption], has_finalizer: bool) {
             if server.object("widgets.example.com", "shop", "db").is_none_or(|widget| is_terminating(&widget))
             {
                 delete_claims(server, Fate::DeletedAtOnce);
+                delete_claims(server, Fate::Mounted);
                 finalize(server, "/apis/example.com/v1/namespaces/shop/widgets/db");
             }
         });

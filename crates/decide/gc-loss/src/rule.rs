@@ -107,14 +107,18 @@ impl Rule {
             .filter(|rule| !rule.unless.holds(object))
     }
 
-    /// A finalizer of a whole object that may destroy anything. A row without a class is that of a finalizer which only
-    /// delays a deletion or tidies up.
+    /// A finalizer of a whole object that may destroy anything.
     pub fn unknown_finalizer(object: &Value) -> Option<&str> {
         object.finalizers().find(|name| {
-            let mut patterns = FINALIZERS.lines().filter(|line| Rule::parse(line).is_none());
-            Rule::of_finalizer(name, object.kind(), object.group()).is_none()
-                && !patterns
-                    .any(|line| line.split_once('\t').is_some_and(|(pattern, _)| matches(pattern, name)))
+            Rule::of_finalizer(name, object.kind(), object.group()).is_none() && !Rule::is_harmless(name)
+        })
+    }
+
+    /// Whether a finalizer has a row without a class. Such a finalizer only delays a deletion or tidies up.
+    pub fn is_harmless(finalizer: &str) -> bool {
+        FINALIZERS.lines().any(|line| {
+            line.split_once('\t').is_some_and(|(pattern, _)| matches(pattern, finalizer))
+                && Rule::parse(line).is_none()
         })
     }
 

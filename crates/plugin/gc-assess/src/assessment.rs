@@ -75,7 +75,7 @@ pub struct Loss {
     pub destroys: &'static str,
     /// The claims whose data this is.
     pub claims: Vec<Claim>,
-    /// What could not be read, if the data may also survive.
+    /// Why the data may also survive, for example what could not be read.
     pub doubt: Option<String>,
     /// How to keep the data and still delete.
     pub remedy: Remedy,

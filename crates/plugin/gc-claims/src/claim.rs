@@ -54,6 +54,13 @@ impl<'a> ClaimSource<'a> {
 }
 
 impl<'a> VolumeClaim<'a> {
+    /// Whether the claim may belong to the deleted custom resource with this `name`, whatever its vendor: the claim or
+    /// one of the `pods` on it `goes` too, or has that name in a label.
+    pub fn may_belong_to(&self, name: &str, pods: &[&Value], goes: impl Fn(&Value) -> bool) -> bool {
+        let mut users = pods.iter().copied().chain([self.object]);
+        users.any(|user| goes(user) || user.labels().any(|(_, value)| *value == *name))
+    }
+
     /// Parses a whole claim.
     pub fn new(object: &'a Value) -> VolumeClaim<'a> {
         let phase = match text(&object["status"]["phase"]) {

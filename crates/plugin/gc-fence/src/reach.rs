@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use gc_api::{ObjectExt, Reference, is_built_in};
+use gc_claims::VolumeClaim;
 use gc_graph::{Node, Uid, group_of};
 use gc_loss::Rule;
 use serde_json::Value;
@@ -44,8 +45,8 @@ impl Reach {
         }
     }
 
-    /// The custom resources whose finalizers may erase the disk of a whole claim: those in its namespace or in none, if the
-    /// claim or a pod on it goes too, or has their name in a label. `pods` lists these pods, if that is possible.
+    /// The custom resources whose finalizers may erase the disk of a whole claim: those in its namespace or in none to
+    /// which it may belong, if it is mounted. `pods` lists the pods on it, if that is possible.
     pub fn erasers_of(&self, claim: &Value, pods: impl FnOnce() -> Option<Vec<Value>>) -> Vec<&Reference> {
         let mut erasers = Vec::from_iter(&self.erasers);
         erasers.retain(|eraser| ["", claim.namespace()].contains(&&*eraser.namespace));
@@ -54,15 +55,11 @@ impl Reach {
         }
         // Any of them can have a pod that was not seen.
         let Some(pods) = pods() else { return erasers };
-        if pods.is_empty() {
-            return Vec::new();
-        }
-        let users = Vec::from_iter(pods.iter().chain([claim]));
-        if !users.iter().any(|user| self.deleted.contains(&user.graph_uid())) {
-            erasers.retain(|eraser| {
-                users.iter().flat_map(|it| it.labels()).any(|(_, value)| *value == eraser.name)
-            });
-        }
+        let pods = Vec::from_iter(&pods);
+        let goes = |user: &Value| self.deleted.contains(&user.graph_uid());
+        erasers.retain(|eraser| {
+            !pods.is_empty() && VolumeClaim::new(claim).may_belong_to(&eraser.name, &pods, goes)
+        });
         erasers
     }
 

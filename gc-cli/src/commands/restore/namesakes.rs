@@ -1,7 +1,10 @@
-//! Names the other disks of a claim that was deleted more than once.
+//! Names the other disks of a claim that was deleted more than once, and those of its replicas.
+
+use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_loss::volume::Volume;
+use gc_print::Command;
 use serde_json::Value;
 
 use super::plan::Plan;
@@ -10,6 +13,7 @@ use crate::output::report::Report;
 use crate::volumes::{describe_life, name_claims_of, restore_command};
 
 pub(super) fn name(plan: &Plan<'_>, out: &mut Report<'_>) {
+    name_siblings(plan, out);
     let (mut older, newer): (Vec<&Value>, Vec<&Value>) =
         plan.namesakes.iter().partition(|it| may_be_original(plan, it));
     older.sort_by_key(|volume| volume.created_s());
@@ -32,6 +36,22 @@ pub(super) fn name(plan: &Plan<'_>, out: &mut Report<'_>) {
         );
         out.conclude(Finding::new(Topic::Note, text));
     }
+}
+
+fn name_siblings(plan: &Plan<'_>, out: &mut Report<'_>) {
+    let siblings = Vec::from_iter(plan.siblings.values().flatten().map(Volume::new));
+    if siblings.is_empty() {
+        return;
+    }
+    let text = format!(
+        "What may be another replica still lacks its old disk: {}. A replica on an empty disk can overwrite the restored \
+         ones, so before the application starts, run:",
+        name_claims_of(&siblings, out.style)
+    );
+    let names = siblings.iter().map(|volume| volume.name).chain(plan.siblings.keys().map(String::as_str));
+    let words = BTreeSet::from_iter(names.map(|name| format!("pv/{name}")));
+    let command = Command::plugin("restore").words(words).word("--replace");
+    out.conclude(Finding::new(Topic::Warning, text).with([command]));
 }
 
 /// Whether a volume is older than the one that its claim gets.

@@ -1,6 +1,6 @@
 //! Makes the plan of a restore.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use gc_api::{ObjectExt, Reference, is_built_in};
@@ -44,6 +44,8 @@ pub(super) struct Plan<'a> {
     pub(super) released: Vec<Value>,
     /// See [`Prepared::namesakes`].
     pub(super) namesakes: Vec<Value>,
+    /// See [`Prepared::siblings`].
+    pub(super) siblings: BTreeMap<String, Vec<Value>>,
     /// The namespaces that were searched for leftover claims before the question.
     pub(super) checked_namespaces: Vec<String>,
     pub(super) unmounting: Unmounting,
@@ -81,6 +83,7 @@ impl<'a> Plan<'a> {
             snapshot_classes,
             released,
             namesakes,
+            siblings,
             ..
         } = prepare::run(cluster, Preparation::new(objects, discovery, options, unused))?;
         let disks = Vec::from_iter(handovers.iter().map(|handover| disk_of(handover, &snapshot_classes)));
@@ -98,6 +101,7 @@ impl<'a> Plan<'a> {
             holds: Holds { holds, unchecked },
             released,
             namesakes,
+            siblings,
             entries,
             newcomers,
             saved_newcomers: None,

@@ -8,6 +8,7 @@ mod inventory;
 mod labels;
 mod managed;
 mod secrets;
+mod unknown;
 mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -66,6 +67,9 @@ pub fn assess(
         if walk.result.effects.len() == effects {
             break;
         }
+    }
+    if walk.questions.is_empty() {
+        walk.visit_claims_of_unknown_finalizers();
     }
     if walk.questions.is_empty() {
         Ok(walk.conclude(&direct.unwrap_or_default()))

@@ -56,6 +56,24 @@ impl<'a> Walk<'a> {
         }
     }
 
+    /// For a claim that may go, or stay.
+    pub(super) fn visit_doubtful_claim(&mut self, claim: Node<'a>, doubt: &str) {
+        let Some(volumes) = self.ask(Question::Volumes) else { return };
+        if let Err(error) = volumes {
+            return self.visit_claim_without_volumes(claim, &format!("{doubt}, and {error}"));
+        }
+        if let Some(volume) = self.volumes_by_claim.get(&claim.uid()).copied()
+            && !self.is_ephemeral(volume)
+            && !self.survives(volume)
+        {
+            self.result.losses.push(Loss {
+                doubt: Some(doubt.into()),
+                remedy: Remedy::Retain,
+                ..volume_loss(volume)
+            });
+        }
+    }
+
     fn visit_claim_without_volumes(&mut self, claim: Node<'a>, error: &str) {
         let Some(object) = self.read(Question::Object(claim.uid())) else { return };
         let is_unbound = object.is_ok_and(|object| VolumeClaim::new(object).volume.is_none());

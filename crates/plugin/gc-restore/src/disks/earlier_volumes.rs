@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use gc_api::json::{items, text};
+use gc_api::json::{Json, items, text};
 use gc_api::{ObjectExt, quantity};
 use gc_claims::VolumeClaim;
 use gc_loss::volume::{Phase, Volume};
@@ -33,20 +33,29 @@ pub(crate) enum Found {
     Failure(SearchFinding),
 }
 
-/// The rescued volumes that the other replicas of a whole `volume` may need. Names such as `data-0` and `data-1` are all
-/// that shows replicas here. Of several volumes of one claim, the one counts that was created nearest in time.
+/// The claims of replicas that are deleted together lose their volumes within this time. Their pods stop one by one.
+const TOGETHER_WITHIN_S: i64 = 600;
+
+/// The volumes that the other replicas of a whole `volume` may need, also if their claims are back with other disks. Names
+/// such as `data-0` and `data-1` are all that shows replicas here. Of several volumes of one claim, the one counts that
+/// was created nearest in time.
 pub fn waiting_siblings<'a>(volume: &Value, all: &'a [Value]) -> Vec<&'a Value> {
     let Some(own) = claim_of(volume) else { return Vec::new() };
     let stem = |claim: &Key| claim.name.replace(char::is_numeric, "");
+    let released_s = |volume: &Value| volume.time_s("status.lastPhaseTransitionTime");
     let mut nearest_last = Vec::from_iter(all);
     nearest_last
         .sort_by_key(|other| Reverse(other.created_s().zip(volume.created_s()).map(|(a, b)| a.abs_diff(b))));
     let mut by_claim: BTreeMap<Key, &Value> =
         nearest_last.into_iter().filter_map(|other| Some((claim_of(other)?, other))).collect();
     by_claim.retain(|claim, other| {
+        // A disk that was given up long before is that of a replica that was removed or rebuilt.
+        let times = released_s(other).zip(released_s(volume));
+        let was_in_use = times.is_some_and(|(other_s, own_s)| own_s - other_s <= TOGETHER_WITHIN_S);
         let other = Volume::new(other);
+        let is_kept = was_in_use && !other.policy.destroys_data() && !other.is_terminating();
         let is_waiting =
-            other.phase != Phase::Bound && (other.is_in_trash || other.retained_from().is_some());
+            other.phase != Phase::Bound && (is_kept || other.is_in_trash || other.retained_from().is_some());
         is_waiting && *claim != own && claim.namespace == own.namespace && stem(claim) == stem(&own)
     });
     by_claim.into_values().collect()

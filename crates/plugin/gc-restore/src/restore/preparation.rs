@@ -1,7 +1,7 @@
 //! The order in which a restore finds out what its plan depends on. [`Preparation::next_need`] has the questions from top
 //! to bottom, and [`Preparation::observe`] what follows from each answer.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::{ApiResource, ObjectExt, is_built_in};
 use gc_claims::VolumeClaim;
@@ -15,6 +15,7 @@ use crate::decide::access::Grant;
 use crate::decide::hold::Hold;
 use crate::decide::replace::Newcomer;
 use crate::disks::claim_manifests::claims_of_templates;
+use crate::disks::earlier_volumes::waiting_siblings;
 use crate::disks::snapshots::class_for;
 use crate::live::cluster::RequestError;
 use crate::options::Options;
@@ -57,6 +58,8 @@ pub struct Prepared {
     pub released: Vec<Value>,
     /// Those of them that other claims of the same names have had. One of these can be the original.
     pub namesakes: Vec<Value>,
+    /// By the name of a volume that returns, the volumes of other replicas whose claims are in no file.
+    pub siblings: BTreeMap<String, Vec<Value>>,
 }
 
 /// Prepares one restore. The caller answers each [`Preparation::next_need`], and then calls [`Preparation::finish`].
@@ -106,6 +109,7 @@ impl<'a> Preparation<'a> {
                 snapshot_classes: Vec::new(),
                 released: Vec::new(),
                 namesakes: Vec::new(),
+                siblings: BTreeMap::new(),
             },
         }
     }
@@ -249,6 +253,7 @@ impl<'a> Preparation<'a> {
         let undecided = self.result.restore.claims_with_undecided_volumes();
         let mut released = self.volumes.unwrap_or_default();
         let namesakes = namesakes(&self.result.restore, &released);
+        let siblings = siblings(&self.result.restore, &released);
         released.retain(|object| {
             let volume = Volume::new(object);
             // Retained, a terminating volume in the trash would go at once, and no file would name its disk.
@@ -260,7 +265,7 @@ impl<'a> Preparation<'a> {
         released.extend(namesakes.iter().cloned());
         self.result.restore.gate =
             Gate::new(&self.result.restore, &self.result.handovers, &self.result.snapshot_classes);
-        Some(Prepared { released, namesakes, ..self.result })
+        Some(Prepared { released, namesakes, siblings, ..self.result })
     }
 
     fn begin(&mut self, volumes: Result<Vec<Value>, RequestError>) {
@@ -325,6 +330,25 @@ fn namesakes(restore: &Restore, volumes: &[Value]) -> Vec<Value> {
         }
     }
     found
+}
+
+fn siblings(restore: &Restore, volumes: &[Value]) -> BTreeMap<String, Vec<Value>> {
+    let view = restore.view();
+    let mut returning = Vec::new();
+    let mut unsaved: BTreeMap<String, Vec<Value>> = BTreeMap::new();
+    for volume in volumes {
+        let Some(claim) = claim_of(volume) else { continue };
+        if view.archive.item(&claim).is_none() {
+            unsaved.entry(claim.namespace).or_default().push(volume.clone());
+        } else if view.lacks_disk(&claim) && restore.volume_of(&claim).as_deref() == Some(volume.name()) {
+            returning.push((claim, volume));
+        }
+    }
+    let found = returning.into_iter().filter_map(|(claim, volume)| {
+        let waiting = waiting_siblings(volume, unsaved.get(&claim.namespace)?);
+        (!waiting.is_empty()).then(|| (volume.name().to_owned(), waiting.into_iter().cloned().collect()))
+    });
+    found.collect()
 }
 
 fn forbid_status(restore: &mut Restore, ForbiddenStatus { targets, is_inline, claims }: &ForbiddenStatus) {
