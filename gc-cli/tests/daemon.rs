@@ -12,6 +12,7 @@ use gc_tests::http::Front;
 use gc_tests::sim::{Method, Timestamp};
 use tempfile::{NamedTempFile, TempPath};
 
+use crate::storage::delete;
 use crate::world::{apply, kubeconfig, run, start};
 
 /// Runs the `kubectl-gc` executable with `PATH` set to `tests/bin`, whose scripts replace kubectl and the browser.
@@ -132,23 +133,42 @@ fn x8_x1b_port_of_the_leader_is_forwarded() {
     let mut plugin = Plugin::new(&front);
     let url = plugin.start_ui();
     change(&front, "daemon a node-0\ndaemon b node-1\ndaemon c node-2\ndelete cm/old @shop");
-    let output = |args: &str| {
-        let output = plugin.command(args).env("FORWARDED", &url["http://".len()..]).output().unwrap();
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        let own = text.split(['/', ' ']).find(|word| word.starts_with("127.0.0.1:")).unwrap_or("URL");
-        let token = text.split([' ', '&']).find(|word| word.starts_with("token=")).unwrap_or("token=TOKEN");
-        let text = text.replace(token, "token=TOKEN");
-        text.replace(&format!("http://{own}"), "URL").replace(plugin.kubeconfig.to_str().unwrap(), "FILE")
+    front.forward_ports_to(url["http://".len()..].parse().unwrap());
+    let why = || run(&front, "why cm/old").0;
+    eventually("configmap/old -n shop was deleted at ", why);
+
+    // `ui` ends with the first request after its pod is gone.
+    let forward_until_gone = |args: &str, pod: &str| {
+        let mut command = plugin.command(args);
+        let mut ui = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let mut lines = BufReader::new(ui.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
+        assert_eq!(lines.next().unwrap(), format!("Forwarding to pod/{pod}."));
+        let line = lines.next().unwrap();
+        let (page, _) = line.strip_prefix("The page is at ").unwrap().split_once("/ui?").unwrap();
+        assert!(get(page, "/ui/status").contains(r#""isDryRun": true"#));
+        front.with(|server| delete(server, &format!("/api/v1/namespaces/kube-system/pods/{pod}")));
+        let client = Client::new(&Config::plain(page), &Options::default()).unwrap();
+        assert!(client.send_ok(&Request::get("/ui/status", "")).is_err());
+        // The kubectl of the tests would have written its arguments here.
+        String::from_utf8(ui.wait_with_output().unwrap().stderr).unwrap()
     };
-    expect![[r#"
-        Forwarding to pod/b.
-        The page is at URL/ui?cluster=test&token=TOKEN until you press Ctrl-C.
-        kubectl port-forward --address=127.0.0.1 --namespace kube-system pod/b 0:10262 --kubeconfig=FILE --context=test
-        error: lost the connection to pod/b; run the command again
-    "#]].assert_eq(&output("ui --no-browser"));
-    eventually("configmap/old -n shop was deleted at ", || output("why cm/old"));
+    let errors = forward_until_gone("ui --no-browser", "b");
+    assert_eq!(errors, "error: lost the connection to pod/b; run the command again\n");
     change(&front, "lease default/gc2 1s node-0");
-    assert!(output("ui --no-browser --daemon-lease=gc2").starts_with("Forwarding to pod/a."));
+    forward_until_gone("ui --no-browser --daemon-lease=gc2", "a");
+}
+
+#[test]
+fn x8_failed_port_forward_names_its_cause() {
+    let (front, _) = start("daemon a node-0");
+    front.forward_ports_to(gc_fixtures::ports::free_address().unwrap());
+    let says = |expected: &str| {
+        let output = run(&front, "deleted").0;
+        assert!(output.split_whitespace().collect::<Vec<_>>().join(" ").contains(expected), "{output}");
+    };
+    says("error forwarding port 10262 to pod");
+    change(&front, "failing 403 */portforward*");
+    says("you need the permissions to get and to create pods/portforward");
 }
 
 #[test]

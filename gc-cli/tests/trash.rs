@@ -174,11 +174,11 @@ fn x10_trash_that_cannot_be_reached_is_named() {
 fn x2_preview_knows_the_secrets_that_stay() {
     let lab = Lab::new("ns/ci\nsecret/a @shop\nsecret/b @ci\ndaemon gc node-1");
     let (address, _stop) = lab.serve();
+    lab.front.forward_ports_to(address.parse().unwrap());
     let file = kubeconfig(&lab.front);
     let preview = |what: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-gc"));
         command.args(["preview", "delete"]).args(what.split(' ')).arg("--kubeconfig").arg(&file);
-        command.env("PATH", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/bin")).env("FORWARDED", &address);
         String::from_utf8(command.output().unwrap().stdout).unwrap()
     };
     let output = preview("namespace shop");

@@ -450,3 +450,47 @@ fn r1_long_tokens_are_sent_on_all_connections() {
         }
     }
 }
+
+#[test]
+fn upgrade_continues_through_a_proxy_and_tls() {
+    let authority = Authority::new("right");
+    let config = Arc::new(authority.server_config(&["prod.example"], None));
+    let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = proxy.local_addr().unwrap();
+    let client =
+        client(&format!("{}\nproxy-url: http://{address}", authority.cluster("https://prod.example")));
+    let read_head = |stream: &mut dyn Read| {
+        let lines = std::io::BufReader::new(stream).lines().map(Result::unwrap);
+        Vec::from_iter(lines.take_while(|line| !line.is_empty())).join("\n").to_lowercase()
+    };
+    let serve = move || {
+        // Under load, the client opens further connections, and closes all but one.
+        for stream in proxy.incoming() {
+            let (mut stream, config) = (stream.unwrap(), Arc::clone(&config));
+            let tunnel = move || {
+                assert!(read_head(&mut stream).starts_with("connect prod.example:443 "));
+                stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").unwrap();
+                let mut stream = StreamOwned::new(ServerConnection::new(config).unwrap(), stream);
+                let head = read_head(&mut stream);
+                assert!(
+                    head.contains("\nupgrade: echo") && head.contains("\nauthorization: bearer "),
+                    "{head}"
+                );
+                stream.write_all(b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: echo\r\n\r\nearly ").unwrap();
+                let mut received = [0; 4];
+                stream.read_exact(&mut received).unwrap();
+                stream.write_all(&received).unwrap();
+            };
+            std::thread::Builder::new().name("tunnel".into()).spawn(tunnel).unwrap();
+        }
+    };
+    std::thread::Builder::new().name("proxy".into()).spawn(serve).unwrap();
+
+    let headers = [(ureq::http::header::UPGRADE, "echo".parse().unwrap())].into_iter().collect();
+    let (answer, mut connection) = client.upgrade("/echo", &headers, Duration::from_secs(600)).unwrap();
+    assert_eq!(answer["upgrade"], "echo");
+    connection.write_all(b"late").unwrap();
+    let mut received = [0; 10];
+    connection.read_exact(&mut received).unwrap();
+    assert_eq!(&received, b"early late");
+}

@@ -25,6 +25,7 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
+use crate::port_forward;
 use crate::sim::{ApiServer, Body, Method, Request, Response, WatchId};
 
 /// The maximum number of open connections; further ones get a 503 response. gc-daemon needs one for each watch and a
@@ -62,6 +63,8 @@ type Hook = Box<dyn FnMut(&mut ApiServer, &Request) + Send>;
 struct Inner {
     server: ApiServer,
     before_request: Option<Hook>,
+    /// Where the port-forward to any pod leads.
+    pod_address: Option<SocketAddr>,
     connections: BTreeMap<u64, TcpStream>,
     next_connection: u64,
     stopping: bool,
@@ -88,6 +91,7 @@ impl Front {
         let inner = Inner {
             server,
             before_request: None,
+            pod_address: None,
             connections: BTreeMap::new(),
             next_connection: 0,
             stopping: false,
@@ -119,6 +123,11 @@ impl Front {
     /// Calls `hook` before each request from now on, so that a test's controllers do not depend on timing.
     pub fn before_each_request(&self, hook: impl FnMut(&mut ApiServer, &Request) + Send + 'static) {
         self.shared.lock().before_request = Some(Box::new(hook));
+    }
+
+    /// From now on, the port-forward to any pod that exists leads to `address`.
+    pub fn forward_ports_to(&self, address: SocketAddr) {
+        self.shared.lock().pod_address = Some(address);
     }
 
     /// Closes all connections, including watches, like a restart of the server. Clients can reconnect at once.
@@ -221,6 +230,7 @@ struct Head {
     request: Option<Request>,
     body_length: usize,
     keep_alive: bool,
+    websocket_key: Option<String>,
 }
 
 impl Connection<'_> {
@@ -234,12 +244,28 @@ impl Connection<'_> {
             let Some(request) = head.request else {
                 return self.refuse(405, "the server does not allow this method on the requested resource");
             };
-            let response = self.handle(&Request { body, ..request });
+            let request = Request { body, ..request };
+            let response = self.handle(&request);
+            // The simulator has no such subresource, so any other code is that of a fault.
+            if let Some(key) = head.websocket_key.filter(|_| response.code == 404)
+                && let Some(pod) = self.forwarded_address(&request)
+            {
+                port_forward::serve(&self.stream, &key, pod)?;
+                break;
+            }
             if !self.answer(&response, head.keep_alive)? || !head.keep_alive {
                 break;
             }
         }
         self.stream.shutdown(Shutdown::Both)
+    }
+
+    fn forwarded_address(&self, request: &Request) -> Option<SocketAddr> {
+        let path =
+            request.target.strip_prefix("/api/v1/namespaces/")?.strip_suffix("/portforward?ports=10262")?;
+        let (namespace, name) = path.split_once("/pods/")?;
+        let inner = self.shared.lock();
+        inner.server.object("pods", namespace, name).and(inner.pod_address)
     }
 
     fn handle(&self, request: &Request) -> Response {
@@ -400,7 +426,8 @@ fn parse_head(bytes: &[u8]) -> io::Result<Option<(Head, usize)>> {
     let length = length.map_err(|_| io::Error::new(ErrorKind::InvalidData, "a strange Content-Length"))?;
     let closes = header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
     let keep_alive = parsed.version == Some(1) && !closes;
-    Ok(Some((Head { request, body_length: length, keep_alive }, head_length)))
+    let websocket_key = header("sec-websocket-key");
+    Ok(Some((Head { request, body_length: length, keep_alive, websocket_key }, head_length)))
 }
 
 /// Formats the status line and headers. Without a length, the body is chunked.

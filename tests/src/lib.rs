@@ -10,6 +10,7 @@ pub mod experiment;
 #[cfg(all(unix, feature = "simulation"))]
 pub mod fuzz;
 pub mod http;
+pub mod port_forward;
 pub mod random;
 pub mod sim;
 #[cfg(feature = "simulation")]

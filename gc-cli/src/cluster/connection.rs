@@ -192,38 +192,6 @@ impl Connection {
         )
     }
 
-    /// The arguments that make a kubectl process use the same server and credentials.
-    pub(crate) fn kubectl_arguments(&self) -> Vec<OsString> {
-        let texts = [
-            ("context", &self.context),
-            ("cluster", &self.cluster),
-            ("user", &self.user),
-            ("server", &self.server),
-            ("tls-server-name", &self.tls_server_name),
-            ("proxy-url", &self.proxy_url),
-            ("certificate-authority", &self.certificate_authority),
-            ("client-certificate", &self.client_certificate),
-            ("client-key", &self.client_key),
-            ("token", &self.token),
-            ("username", &self.username),
-            ("password", &self.password),
-            ("as", &self.as_user),
-            ("as-uid", &self.as_uid),
-        ];
-        let mut values: Vec<(&str, OsString)> = Vec::new();
-        values.extend(self.kubeconfig.iter().map(|file| ("kubeconfig", file.into())));
-        values.extend(self.kuberc.iter().map(|file| ("kuberc", file.into())));
-        values.extend(texts.into_iter().filter_map(|(flag, value)| Some((flag, value.as_ref()?.into()))));
-        values.extend(self.as_group.iter().map(|group| ("as-group", group.into())));
-        values.extend(
-            self.as_user_extra.iter().map(|(key, value)| ("as-user-extra", format!("{key}={value}").into())),
-        );
-        values.extend(self.insecure_skip_tls_verify.then(|| ("insecure-skip-tls-verify", "true".into())));
-        let argument =
-            |(flag, value): (&str, OsString)| OsString::from_iter([format!("--{flag}=").into(), value]);
-        values.into_iter().filter(|(_, value)| !value.is_empty()).map(argument).collect()
-    }
-
     /// The environment that makes Helm use the same server and credentials. Fails with the name of a flag for which
     /// Helm has nothing.
     pub(crate) fn helm_environment(&self) -> Result<Vec<(&'static str, OsString)>, &'static str> {

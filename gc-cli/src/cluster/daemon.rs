@@ -2,20 +2,25 @@
 
 use gc_api::escape_into;
 use gc_client::{Client, Config, Error, Options, Request};
+use gc_forward::PodPort;
 use gc_graph::Coordinate;
 use serde::de::DeserializeOwned;
 
+use crate::cluster::port_forward::PortForward;
 use crate::output::failure::Failure;
 
 /// A client for the HTTP endpoints of gc-daemon.
 pub(crate) struct Daemon {
     /// How errors name this gc-daemon.
     label: String,
-    client: Client,
+    route: Route,
     /// From `?token=` in the address. Empty if there is none.
     token: String,
-    /// Keeps the port forwarded while the client exists.
-    _forward: Option<Box<dyn Send + Sync>>,
+}
+
+enum Route {
+    Address(Client),
+    Pod(PodPort),
 }
 
 impl Daemon {
@@ -28,32 +33,36 @@ impl Daemon {
         let (url, token) = url.split_once("?token=").unwrap_or((url, ""));
         let client = Client::new(&Config::plain(url), &Options::default());
         let client = client.map_err(|error| Failure::new(format!("{flag} {url}")).because(error))?;
-        Ok(Daemon { label: format!("{flag} {url}"), client, token: token.into(), _forward: None })
+        Ok(Daemon { label: format!("{flag} {url}"), route: Route::Address(client), token: token.into() })
     }
 
-    /// Names this gc-daemon by its pod, and keeps `forward` while the client exists.
-    pub(crate) fn in_pod(self, pod: &str, forward: Box<dyn Send + Sync>) -> Daemon {
-        Daemon { label: format!("gc-daemon in {pod}"), _forward: Some(forward), ..self }
+    pub(crate) fn behind(PortForward { pod, port }: PortForward) -> Daemon {
+        Daemon { label: format!("gc-daemon in {pod}"), route: Route::Pod(port), token: String::new() }
     }
 
     pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
         let failed = |why: String| Failure::new(&self.label).because(why);
         let target = self::path(path, &[("token", &self.token)]);
-        let answer = self.client.send_ok(&Request::get(&target, "application/json"));
-        let answer = answer.map_err(|error| match error {
-            Error::Status(status) if status.code == 404 => {
+        let answer = match &self.route {
+            Route::Address(client) => client.send(&Request::get(&target, "application/json")),
+            Route::Pod(port) => port.get(&target),
+        };
+        let answer = answer.map_err(|error| failed(error.to_string()))?;
+        let why = match answer.code {
+            ..300 => match serde_json::from_slice(&answer.body) {
+                Ok(page) => return Ok(page),
+                Err(error) => format!("the answer is not from gc-daemon: {error}"),
+            },
+            404 => {
                 let path = path.split('?').next().unwrap_or_default();
-                failed(format!("there is no page {path}; upgrade gc-daemon to the version of this plugin"))
+                format!("there is no page {path}; upgrade gc-daemon to the version of this plugin")
             }
-            Error::Status(status) if status.code == 403 => failed(
-                "gc-daemon answers only root and its own user; connect as one of them, or end the address with \
-                 ?token=TOKEN, which gc-daemon has logged at its last start"
-                    .into(),
-            ),
-            error => failed(error.to_string()),
-        })?;
-        serde_json::from_slice(&answer.body)
-            .map_err(|error| failed(format!("the answer is not from gc-daemon: {error}")))
+            403 => "gc-daemon answers only root and its own user; connect as one of them, or end the address with \
+                    ?token=TOKEN, which gc-daemon has logged at its last start"
+                .into(),
+            _ => Error::from(answer.status()).to_string(),
+        };
+        Err(failed(why))
     }
 
     /// The patterns of `--namespaces`. Empty if there are none, or if gc-daemon does not say.

@@ -1,17 +1,16 @@
-//! Finds gc-daemon in the cluster, and forwards its port with kubectl.
+//! Finds gc-daemon in the cluster, and reaches its port through the API server.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::io::{self, BufRead, BufReader};
-use std::process::{Child, ChildStdout, Command, Stdio};
 
 use gc_api::ObjectExt;
 use gc_api::json::{Json, text};
 use gc_client::{Error, Review};
+use gc_forward::PodPort;
 use serde_json::{Value, json};
 
 use crate::cluster::connection::Connection;
-use crate::cluster::{Cluster, ClusterView, leases};
+use crate::cluster::{Cluster, leases};
 use crate::output::text::shorten;
 
 /// The default port of gc-daemon's `--metrics-bind-address`, where it also serves the web UI and the journal.
@@ -49,12 +48,8 @@ pub(crate) enum ForwardError {
     /// No pod runs, but an instance on this host renews the Lease.
     #[error("no running pod of gc-daemon was found, but its Lease is held by an instance on {host}")]
     OutsidePods { host: String },
-    #[error("cannot run kubectl: {0}")]
-    CannotRunKubectl(io::Error),
-    #[error("kubectl has no output")]
-    NoOutput,
-    #[error("kubectl cannot forward a port to {pod}")]
-    KubectlFailed { pod: String },
+    #[error("cannot forward a port to pod/{pod}: {}", describe_forward(error))]
+    Forward { pod: String, error: Error },
 }
 
 fn describe_search(error: &Error) -> String {
@@ -63,6 +58,18 @@ fn describe_search(error: &Error) -> String {
             "you may not list the pods in which gc-daemon would run".into()
         }
         _ => format!("cannot search for gc-daemon: {error}"),
+    }
+}
+
+fn describe_forward(error: &Error) -> String {
+    match error {
+        Error::Status(status) if status.code == 403 => {
+            format!(
+                "you need the permissions to get and to create pods/portforward ({})",
+                status.message.trim_end_matches([' ', ':'])
+            )
+        }
+        _ => error.to_string(),
     }
 }
 
@@ -77,71 +84,33 @@ impl ForwardError {
     }
 }
 
-/// A running `kubectl port-forward`. Dropping it kills the process.
+/// The port of a gc-daemon in a pod. It is no local port, which other users of this machine could connect to.
+#[derive(Clone)]
 pub(crate) struct PortForward {
     pub(crate) pod: String,
-    pub(crate) url: String,
-    child: Child,
-    output: BufReader<ChildStdout>,
+    pub(crate) port: PodPort,
 }
 
 impl PortForward {
-    /// Forwards the local `port` to the gc-daemon leader; 0 means any free port.
-    pub(crate) fn start(
-        cluster: &ClusterView,
-        connection: &Connection,
-        port: u16,
-    ) -> Result<PortForward, ForwardError> {
+    /// Reaches the gc-daemon leader.
+    pub(crate) fn start(cluster: &Cluster, connection: &Connection) -> Result<PortForward, ForwardError> {
         let pod = find(cluster, connection).map_err(|error| match error {
             ForwardError::NotRunning { .. } => {
                 leader_host(cluster, connection).map_or(error, |host| ForwardError::OutsidePods { host })
             }
             _ => error,
         })?;
-        PortForward::to(&pod, connection, port, Stdio::inherit())
+        PortForward::to(cluster, &pod)
     }
 
-    /// Forwards the local `port` to a pod. `errors` receives the error messages of kubectl.
+    /// Tries one connection, so that the caller can do without gc-daemon if that fails.
     pub(crate) fn to(
+        cluster: &Cluster,
         DaemonPod { namespace, name }: &DaemonPod,
-        connection: &Connection,
-        port: u16,
-        errors: Stdio,
     ) -> Result<PortForward, ForwardError> {
-        let pod = format!("pod/{name}");
-        let mut kubectl = Command::new("kubectl");
-        kubectl.args([
-            "port-forward",
-            "--address=127.0.0.1",
-            "--namespace",
-            namespace,
-            &pod,
-            &format!("{port}:{PORT}"),
-        ]);
-        kubectl.args(connection.kubectl_arguments()).stderr(errors);
-        let mut child = kubectl.stdout(Stdio::piped()).spawn().map_err(ForwardError::CannotRunKubectl)?;
-        let output = BufReader::new(child.stdout.take().ok_or(ForwardError::NoOutput)?);
-        let mut forward = PortForward { pod, url: String::new(), child, output };
-        let url = |line: String| {
-            Some(format!("http://{}", line.strip_prefix("Forwarding from ")?.split(' ').next()?))
-        };
-        let url = (&mut forward.output).lines().map_while(Result::ok).find_map(url);
-        forward.url = url.ok_or_else(|| ForwardError::KubectlFailed { pod: forward.pod.clone() })?;
-        Ok(forward)
-    }
-
-    /// Blocks until kubectl exits, and discards its output. kubectl prints a line for each connection, so it would
-    /// block on a full pipe if nothing read the output.
-    pub(crate) fn wait(&mut self) {
-        let _ = io::copy(&mut self.output, &mut io::sink());
-    }
-}
-
-impl Drop for PortForward {
-    fn drop(&mut self) {
-        // Ignore errors, because `drop` cannot return them.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let port = PodPort::new(&cluster.client, namespace, name, PORT);
+        port.connect().map_err(|error| ForwardError::Forward { pod: name.clone(), error })?;
+        Ok(PortForward { pod: format!("pod/{name}"), port })
     }
 }
 

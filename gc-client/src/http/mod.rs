@@ -12,6 +12,7 @@ pub(crate) mod request_counts;
 pub(crate) mod retry;
 mod stream;
 pub(crate) mod timeout_reader;
+mod upgrade;
 mod warnings;
 
 use std::fmt;

@@ -76,6 +76,8 @@ pub(crate) struct Agents {
     pub(crate) pings: [ureq::Agent; PING_CONNECTIONS],
     /// For pings that need a new connection.
     pub(crate) unpooled: ureq::Agent,
+    /// For [`upgrade`](crate::Client::upgrade), whose connections are in no pool.
+    pub(crate) connector: TlsConnector,
     /// The size of each connection's buffer for requests.
     output_bytes: usize,
 }
@@ -107,7 +109,7 @@ pub(crate) struct Session {
     config: Config,
     options: Options,
     /// The DNS cache outlives the connection pools, because DNS may be down when they are rebuilt.
-    resolver: CachingResolver,
+    pub(crate) resolver: CachingResolver,
     state: Mutex<State>,
 }
 
@@ -360,6 +362,7 @@ fn build_agents(
         probe: shared.unwrap_or_else(|| agent(&connector, socket_bytes, 1, CONNECT_TIMEOUT)),
         pings: std::array::from_fn(|_| agent(&watch_connector, socket_bytes, 1, PING_CONNECT_TIMEOUT)),
         unpooled: agent(&watch_connector, socket_bytes, 0, PING_CONNECT_TIMEOUT),
+        connector,
         output_bytes,
     })
 }

@@ -29,14 +29,18 @@ pub(crate) fn agent(
     connector: TlsConnector,
     resolver: CachingResolver,
 ) -> ureq::Agent {
+    ureq::Agent::with_parts(config, chain(connector, resolver.clone()), resolver)
+}
+
+/// Opens connections through the proxy, if there is one, and wraps them in TLS.
+pub(crate) fn chain(connector: TlsConnector, resolver: CachingResolver) -> impl Connector {
     let server_host = connector.server_host.clone();
     let chain =
         ().chain(SocksConnector::default())
             .chain(ConnectProxyConnector::default())
             .chain(TcpConnector::default())
             .chain(connector);
-    let hedged = HedgedConnector { connector: Arc::new(chain), resolver: resolver.clone(), server_host };
-    ureq::Agent::with_parts(config, hedged, resolver)
+    HedgedConnector { connector: Arc::new(chain), resolver, server_host }
 }
 
 /// How long resolved addresses are cached before they are refreshed. This is long enough to avoid a DNS lookup per

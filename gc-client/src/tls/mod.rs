@@ -2,6 +2,7 @@
 
 pub(crate) mod certificates;
 pub(crate) mod connector;
+pub(crate) mod handover;
 mod hedge;
 mod keep_alive;
 pub(crate) mod pem;

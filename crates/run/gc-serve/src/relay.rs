@@ -1,13 +1,14 @@
 //! The port of `kubectl gc ui`. It passes requests on to a gc-daemon, and adds the pages that only the plugin can make.
 
-use std::io::{self, BufRead, BufReader};
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::thread::{self, Builder};
 use std::time::{Duration, Instant};
 
 use gc_api::{ObjectId, is_possible_name};
 use gc_threads::STACK_BYTES;
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::answer::{Answer, EVENTS, JSON};
@@ -26,8 +27,6 @@ const WHY_PATH: &str = "/ui/why";
 const THREADS: usize = 16;
 /// The back-off after a failed `accept`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-/// If gc-daemon is silent for this long, the connection is closed. A port-forward that hangs would keep all threads.
-const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// Makes the page `/ui/past`, or says why that has failed.
 pub type ReadPast = dyn Fn() -> Result<Value, String> + Send + Sync;
@@ -47,21 +46,23 @@ pub struct PluginPages {
     pub command: Arc<WriteCommand>,
 }
 
-/// Serves `listener` until the process ends. `daemon` is the plain port of a gc-daemon.
+/// Serves `listener` until the process ends. `connect` opens a connection to the plain port of a gc-daemon. Its reads
+/// need a timeout, or a gc-daemon that hangs would keep all threads.
 ///
 /// # Errors
 ///
 /// A thread could not be started.
-pub fn relay(
+pub fn relay<Daemon: Read + Write>(
     listener: &TcpListener,
     guard: &Guard,
-    daemon: SocketAddr,
+    connect: impl Fn() -> io::Result<Daemon> + Clone + Send + 'static,
     pages: &PluginPages,
 ) -> io::Result<()> {
     for number in 0..THREADS {
         let listener = listener.try_clone()?;
         let pages = pages.clone();
         let guard = guard.clone();
+        let connect = connect.clone();
         let accept = move || {
             for stream in listener.incoming() {
                 let Ok(stream) = stream else {
@@ -69,7 +70,7 @@ pub fn relay(
                     continue;
                 };
                 // The client may close the connection at any time.
-                if let Err(error) = serve(&stream, &guard, daemon, &pages) {
+                if let Err(error) = serve(&stream, &guard, &connect, &pages) {
                     log::trace!("relaying a connection: {error}");
                 }
             }
@@ -79,7 +80,12 @@ pub fn relay(
     Ok(())
 }
 
-fn serve(mut client: &TcpStream, guard: &Guard, daemon: SocketAddr, pages: &PluginPages) -> io::Result<()> {
+fn serve<Daemon: Read + Write>(
+    mut client: &TcpStream,
+    guard: &Guard,
+    connect: impl Fn() -> io::Result<Daemon>,
+    pages: &PluginPages,
+) -> io::Result<()> {
     client.set_write_timeout(Some(WRITE_TIMEOUT))?;
     let request = read_request(&mut Socket { stream: client, start: Instant::now() })?;
     if request.is_empty() {
@@ -88,8 +94,10 @@ fn serve(mut client: &TcpStream, guard: &Guard, daemon: SocketAddr, pages: &Plug
     if let Some(answer) = own_answer(&request, pages, &|token| guard.admits(client, token)) {
         send(&mut client, &answer.to_bytes())?;
     } else {
-        let mut daemon = TcpStream::connect(daemon)?;
-        daemon.set_read_timeout(Some(SILENCE_MAX))?;
+        let mut daemon = match connect() {
+            Ok(daemon) => daemon,
+            Err(error) => return send(&mut client, &Answer::error(502, &error.to_string()).to_bytes()),
+        };
         send(&mut daemon, &request)?;
         if request.starts_with(b"GET /ui/") {
             pass_data(BufReader::new(daemon), &mut client, &*pages.command)?;
@@ -102,7 +110,7 @@ fn serve(mut client: &TcpStream, guard: &Guard, daemon: SocketAddr, pages: &Plug
 }
 
 /// Passes a response to the live page on, with its commands rewritten.
-fn pass_data(mut daemon: impl BufRead, client: &mut impl io::Write, write: &WriteCommand) -> io::Result<()> {
+fn pass_data(mut daemon: impl BufRead, client: &mut impl Write, write: &WriteCommand) -> io::Result<()> {
     let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
         if daemon.read_line(&mut head)? == 0 {
@@ -111,7 +119,8 @@ fn pass_data(mut daemon: impl BufRead, client: &mut impl io::Write, write: &Writ
     }
     let has_type = |content_type: &str| head.contains(&format!("\r\nContent-Type: {content_type}\r\n"));
     if has_type(JSON) {
-        let mut data = serde_json::from_reader(daemon)?;
+        // containerd reports the end of a forwarded connection a second late, so this does not wait for it.
+        let mut data = Value::deserialize(&mut serde_json::Deserializer::from_reader(daemon))?;
         commands::rewrite(&mut data, write);
         return send(client, &Answer::json(&data).to_bytes());
     }

@@ -162,8 +162,8 @@ fn read_journal(
     let filters = flags.filters(cluster)?;
     let daemon = match flags.daemon() {
         Some(url) => Daemon::new(url)?,
-        None => match PortForward::start(cluster, connection, 0) {
-            Ok(forward) => Daemon::behind(forward)?,
+        None => match PortForward::start(cluster, connection) {
+            Ok(forward) => Daemon::behind(forward),
             Err(reason) => return Ok(Err(format!("{reason}{}", reason.advice()))),
         },
     };

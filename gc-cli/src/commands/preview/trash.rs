@@ -7,7 +7,7 @@ use jiff::SignedDuration;
 
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
-use crate::cluster::port_forward::{self, DaemonPod, ForwardError};
+use crate::cluster::port_forward::{self, DaemonPod, ForwardError, PortForward};
 use crate::cluster::{Cluster, ClusterView};
 use crate::loss::{Consequences, parts_of_trash};
 use crate::output::json::time;
@@ -37,7 +37,7 @@ pub(super) fn add_kept_secrets(
     let may_exist = !matches!(found, Err(ForwardError::NotRunning { .. } | ForwardError::PodsNotServed));
     // A collector can have the trash too.
     let pod = found.or_else(|_| port_forward::find(cluster, connection));
-    let Some(trash) = pod.ok().and_then(|pod| RunningTrash::ask(cluster, connection, pod)) else {
+    let Some(trash) = pod.ok().and_then(|pod| RunningTrash::ask(cluster, pod)) else {
         if may_exist {
             out.warn(
                 "a trash may keep the deleted Secrets, but none could be asked; ask an administrator".into(),
@@ -58,8 +58,8 @@ pub(super) fn add_kept_secrets(
 }
 
 impl RunningTrash {
-    fn ask(cluster: &Cluster, connection: &Connection, pod: DaemonPod) -> Option<RunningTrash> {
-        let daemon = Daemon::in_pod_quietly(&pod, connection)?;
+    fn ask(cluster: &Cluster, pod: DaemonPod) -> Option<RunningTrash> {
+        let daemon = Daemon::behind(PortForward::to(cluster, &pod).ok()?);
         let index: Index = daemon.get("/debug/trash").ok()?;
         let scratch = daemon.flag("scratch-namespaces")?;
         let scratch_namespaces = scratch.split_terminator(',').map(String::from).collect();

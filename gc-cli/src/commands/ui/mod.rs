@@ -4,6 +4,7 @@
 mod past;
 mod why;
 
+use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
@@ -30,14 +31,31 @@ use crate::output::style::Style;
 
 /// How often the command looks whether its gc-daemon has started or ended.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// If the in-process gc-daemon is silent for this long, the connection is closed.
+const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// The gc-daemon behind the page.
 struct Backend {
-    address: SocketAddr,
-    /// The address as a URL, with a token if one is needed.
-    url: String,
-    /// Ends with `kubectl port-forward`, or with the in-process gc-daemon.
+    daemon: Daemon,
+    /// Ends with the pod, or with the in-process gc-daemon.
     thread: JoinHandle<Result<(), Failure>>,
+}
+
+/// The port of the page.
+struct Relay<'a> {
+    listener: &'a TcpListener,
+    guard: &'a Guard,
+    pages: PluginPages,
+}
+
+impl Relay<'_> {
+    fn start<S: Read + Write>(
+        &self,
+        connect: impl Fn() -> io::Result<S> + Clone + Send + 'static,
+    ) -> Result<(), Failure> {
+        gc_serve::relay(self.listener, self.guard, connect, &self.pages)
+            .map_err(|error| Failure::new("cannot start a thread").because(error))
+    }
 }
 
 /// A question of the page to the plugin.
@@ -47,7 +65,7 @@ struct PageRequest<Question> {
     answer: Sender<Result<Value, String>>,
 }
 
-/// Opens the web UI. Blocks until the user interrupts the program, or until `kubectl port-forward` or the in-process
+/// Opens the web UI. Blocks until the user interrupts the program, or until the pod is gone or the in-process
 /// gc-daemon fails.
 pub(crate) fn ui(
     cluster: &mut ClusterView,
@@ -67,18 +85,19 @@ pub(crate) fn ui(
     let guard = Guard::for_user().map_err(|error| Failure::new("cannot create a token").because(error))?;
     // The in-process gc-daemon stops when this function returns and drops `_stop`.
     let (_stop, stopped) = crossbeam_channel::bounded(0);
-    let backend = match PortForward::start(cluster, connection, 0) {
+    let (pages, requests) = plugin_pages(connection, &style)?;
+    let relay = Relay { listener: &listener, guard: &guard, pages };
+    let backend = match PortForward::start(cluster, connection) {
         Ok(forward) => {
             out.lines("", &format!("Forwarding to {}.", forward.pod));
-            forwarded(forward)?
+            forwarded(forward, &relay)?
         }
         Err(reason) => {
             out.lines("", &format!("Watching the cluster from this machine: {reason}."));
             let config = fit_to_permissions(cluster, config, out)?;
-            in_process(cluster, config, &guard, stopped)?
+            in_process(cluster, config, &relay, stopped)?
         }
     };
-    let requests = start_relay(&listener, &guard, backend.address, connection, &style)?;
     let address = listener.local_addr()?;
     let url = page(address, cluster, &context, guard.token());
     out.lines("", &format!("The page is at {url} until you press Ctrl-C."));
@@ -91,12 +110,11 @@ pub(crate) fn ui(
 
     // Nobody looks at the terminal while the page searches the past.
     cluster.progress.turn_off();
-    let daemon = Daemon::new(&backend.url)?;
     while !backend.thread.is_finished() {
         match requests.recv_timeout(POLL_INTERVAL) {
             Ok(PageRequest { question: (), answer }) => {
                 // The browser may have closed the connection meanwhile.
-                let _ = answer.send(read_past(cluster, connection, &daemon, &style));
+                let _ = answer.send(read_past(cluster, connection, &backend.daemon, &style));
             }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
@@ -116,17 +134,14 @@ fn read_past(
     past::read(cluster, connection, daemon, style).map_err(|failure| failure.to_string())
 }
 
-/// Returns the requests for the past, which the caller answers.
+/// Also returns the requests for the past, which the caller answers.
 ///
 /// The past, the list of causes and single objects have one thread each. So a click does not wait for a search of the
 /// whole cluster, and many tabs do not burden the cluster.
-fn start_relay(
-    listener: &TcpListener,
-    guard: &Guard,
-    daemon: SocketAddr,
+fn plugin_pages(
     connection: &Connection,
     style: &Style,
-) -> Result<Receiver<PageRequest<()>>, Failure> {
+) -> Result<(PluginPages, Receiver<PageRequest<()>>), Failure> {
     let (past, past_requests) = crossbeam_channel::bounded(0);
     let lists = start_diagnoser("stuck", connection.clone(), style.clone())?;
     let objects = start_diagnoser("why", connection.clone(), style.clone())?;
@@ -136,9 +151,7 @@ fn start_relay(
         why: Arc::new(move |asked| ask(if asked.name.is_empty() { &lists } else { &objects }, asked)),
         command: Arc::new(move |arguments| renderer.line(&gc_print::Command::plugin_with_quoted(arguments))),
     };
-    gc_serve::relay(listener, guard, daemon, &pages)
-        .map_err(|error| Failure::new("cannot start a thread").because(error))?;
-    Ok(past_requests)
+    Ok((pages, past_requests))
 }
 
 /// Starts a thread that answers requests for `/ui/why` until the process ends.
@@ -165,16 +178,21 @@ fn ask<Question>(requests: &Sender<PageRequest<Question>>, question: Question) -
     sent.and_then(|()| answered.recv().ok()).unwrap_or_else(|| Err("kubectl gc ui has ended".into()))
 }
 
-fn forwarded(mut forward: PortForward) -> Result<Backend, Failure> {
-    let address = forward.url.trim_start_matches("http://").parse();
-    let address = address
-        .map_err(|error| Failure::new(format!("kubectl forwards to {}", forward.url)).because(error))?;
-    let url = forward.url.clone();
-    let wait = move || {
-        forward.wait();
-        Err(Failure::new(format!("lost the connection to {}", forward.pod)).hint("run the command again"))
-    };
-    Ok(Backend { address, url, thread: spawn("port-forward", wait)? })
+fn forwarded(forward: PortForward, relay: &Relay<'_>) -> Result<Backend, Failure> {
+    let (gone, when_gone) = crossbeam_channel::bounded(1);
+    let port = forward.port.clone();
+    relay.start(move || {
+        let connected = port.connect();
+        // Any other failure can pass, and the page shows it meanwhile.
+        if matches!(&connected, Err(Error::Status(status)) if status.code == 404) {
+            let _ = gone.try_send(());
+        }
+        connected.map_err(io::Error::other)
+    })?;
+    let failure =
+        Failure::new(format!("lost the connection to {}", forward.pod)).hint("run the command again");
+    let thread = spawn("port-forward", move || when_gone.recv().map_or(Ok(()), |()| Err(failure)))?;
+    Ok(Backend { daemon: Daemon::behind(forward), thread })
 }
 
 fn spawn(
@@ -231,12 +249,12 @@ fn ignored(cluster: &Cluster) -> Vec<String> {
 fn in_process(
     cluster: &Cluster,
     config: Config,
-    guard: &Guard,
+    relay: &Relay<'_>,
     stopped: Receiver<()>,
 ) -> Result<Backend, Failure> {
     let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?;
     let ignored_resources = if config.watched_namespace().is_empty() { Vec::new() } else { ignored(cluster) };
-    let observer = Observer { config, address, guard: guard.clone(), ignored_resources };
+    let observer = Observer { config, address, guard: relay.guard.clone(), ignored_resources };
     #[cfg(unix)]
     gc_controllers::open_files::raise_limit();
     let run = move || observer.run(&stopped).map_err(Failure::new);
@@ -247,7 +265,12 @@ fn in_process(
         }
         thread::sleep(POLL_INTERVAL);
     }
-    Ok(Backend { address, url: format!("http://{address}?token={}", guard.token()), thread })
+    relay.start(move || {
+        let daemon = TcpStream::connect(address)?;
+        daemon.set_read_timeout(Some(SILENCE_MAX))?;
+        Ok(daemon)
+    })?;
+    Ok(Backend { daemon: Daemon::new(&format!("http://{address}?token={}", relay.guard.token()))?, thread })
 }
 
 fn open(url: &str) {

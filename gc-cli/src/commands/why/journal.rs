@@ -33,14 +33,14 @@ pub(super) fn deletion_of(
     let records: Vec<Record> = match &cluster.daemon {
         Some(daemon) => daemon.get(&path)?,
         None => {
-            let forward = PortForward::start(cluster, connection, 0).map_err(|reason| {
+            let forward = PortForward::start(cluster, connection).map_err(|reason| {
                 Failure::new(&absent).hint(format!(
                     "to find out why it was deleted, add --daemon with the address of gc-daemon \
                      ({reason}){}",
                     reason.advice()
                 ))
             })?;
-            Daemon::behind(forward)?.get(&path)?
+            Daemon::behind(forward).get(&path)?
         }
     };
     let Some(record) = deletion_among(&records) else {

@@ -169,7 +169,7 @@ fn is_recent(cluster: &Cluster, selected: &Selected) -> bool {
     Some(cluster.now_s() - RECREATED_WITHIN_S) <= created_s
 }
 
-/// Starts `kubectl port-forward` once for all `targets`. Returns whether there is a gc-daemon to ask.
+/// Searches gc-daemon once for all `targets`. Returns whether there is a gc-daemon to ask.
 fn reach_daemon(cluster: &mut ClusterView, connection: &Connection, targets: &[&Target]) -> bool {
     if cluster.daemon.is_none() && !targets.is_empty() {
         cluster.daemon = Daemon::reach_quietly(cluster, connection);

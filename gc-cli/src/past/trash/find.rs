@@ -1,7 +1,5 @@
 //! Finds the trash in a cluster, or the reason why it cannot be reached.
 
-use std::process::Stdio;
-
 use gc_api::ObjectExt;
 use gc_client::Error;
 use gc_print::{Command, Renderer};
@@ -31,19 +29,12 @@ pub(super) fn find(cluster: &Cluster, connection: &Connection) -> Result<Option<
         || why_not_running(cluster, connection),
     );
     let not_found = match own_pod {
-        Ok(pod) => {
-            let forward = PortForward::to(&pod, connection, 0, Stdio::inherit()).map_err(|error| {
-                Failure::of(error).hint(format!(
-                    "that takes the permission to create pods/portforward in {}",
-                    pod.namespace
-                ))
-            })?;
-            return Daemon::behind(forward).map(Some);
-        }
+        Ok(pod) => return Ok(Some(Daemon::behind(PortForward::to(cluster, &pod).map_err(Failure::of)?))),
         Err(error) => error,
     };
     // A collector can have the trash too.
-    if let Some(daemon) = collector.ok().and_then(|pod| Daemon::in_pod_quietly(&pod, connection))
+    if let Some(daemon) =
+        collector.ok().and_then(|pod| PortForward::to(cluster, &pod).ok()).map(Daemon::behind)
         && daemon.flag("trash-dir").is_some_and(|directory| !directory.is_empty())
     {
         return Ok(Some(daemon));

@@ -1,10 +1,8 @@
 //! The page of `kubectl gc ui` without fresh evidence: it says so, and keeps its warnings.
 
 use std::error::Error;
-use std::fs::{self, Permissions};
 use std::mem;
-use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::net::Ipv4Addr;
 
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Request, Timestamp};
@@ -80,7 +78,7 @@ pub fn of_port_forward() -> Result<(), Box<dyn Error>> {
     let directory = Directory::new("play-port-forward")?;
     let flags = ["--leader-elect=false", "--cascade-limit=1"];
     let collector = Collector::start_with(&server.url(), directory.path(), &flags)?;
-    install_kubectl(directory.path(), collector.port)?;
+    server.forward_ports_to((Ipv4Addr::LOCALHOST, collector.port).into());
     let (ui, url) = Ui::start_with(&server.url(), directory.path(), &["--context=prod"])?;
 
     server.with(|server| {
@@ -137,16 +135,6 @@ fn cluster_with_daemon() -> Result<ApiServer, Box<dyn Error>> {
         server.handle(Timestamp::now(), &request);
     }
     Ok(server)
-}
-
-/// `kubectl port-forward` needs a kubelet, so this one only names `port`. It ends with its parent.
-fn install_kubectl(directory: &Path, port: u16) -> Result<(), Box<dyn Error>> {
-    let script = format!(
-        "#!/bin/sh\necho 'Forwarding from 127.0.0.1:{port} -> 10262'\nwhile kill -0 $PPID 2>/dev/null; do sleep 1; done\n"
-    );
-    let file = directory.join("kubectl");
-    fs::write(&file, script)?;
-    Ok(fs::set_permissions(file, Permissions::from_mode(0o755))?)
 }
 
 /// A tenant's `ui` reads one namespace, and knows nothing about another.

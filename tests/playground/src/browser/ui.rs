@@ -23,7 +23,7 @@ impl Ui {
         format!("--kubeconfig={} --context={context}", directory.join("kubeconfig").display())
     }
 
-    /// The current context is `play`, and there is also `prod`. A program in `directory` replaces that on the PATH.
+    /// The current context is `play`, and there is also `prod`.
     pub fn start_with(
         server: &str,
         directory: &Path,
@@ -32,15 +32,8 @@ impl Ui {
         let config = directory.join("kubeconfig");
         let contexts = "contexts: [{name: prod, context: {cluster: play, user: play}}, ";
         fs::write(&config, kubeconfig(server).replace("contexts: [", contexts))?;
-        let path = env::var_os("PATH").unwrap_or_default();
-        let path = env::join_paths([directory.to_owned()].into_iter().chain(env::split_paths(&path)))?;
         let mut command = Command::new(programs().join("kubectl-gc"));
-        command
-            .args(["ui", "--no-browser"])
-            .args(flags)
-            .env("KUBECONFIG", config)
-            .env("PATH", path)
-            .stdout(Stdio::piped());
+        command.args(["ui", "--no-browser"]).args(flags).env("KUBECONFIG", config).stdout(Stdio::piped());
         let mut ui = Ui(command.spawn()?);
         let output = BufReader::new(ui.0.stdout.as_mut().ok_or("kubectl gc ui has no output")?);
         let address =

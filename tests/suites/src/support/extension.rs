@@ -99,7 +99,7 @@ pub fn discovery(resource: &ApiResource, resources: &[(&str, &[&str])]) -> Respo
     Response::new(200, &list)
 }
 
-fn tls(names: Vec<String>) -> Result<(ServerConfig, String)> {
+pub fn tls(names: Vec<String>) -> Result<(ServerConfig, String)> {
     let cannot = || "cannot make a certificate".to_owned();
     let own = rcgen::generate_simple_self_signed(names).doing(cannot)?;
     let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(own.signing_key.serialize_der()));

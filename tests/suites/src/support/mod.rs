@@ -14,6 +14,7 @@ pub mod interrupt;
 pub mod json;
 pub mod kinds;
 pub mod kubeconfig;
+pub mod kubelet;
 pub mod net;
 pub mod poll;
 pub mod process;

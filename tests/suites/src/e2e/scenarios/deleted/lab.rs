@@ -14,17 +14,15 @@ use crate::support::cargo::{build_cli, build_daemon};
 use crate::support::collector::{Collector, Launcher, Program};
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Doing, Result};
-use crate::support::kinds;
 use crate::support::poll::{Poll, eventually};
 use crate::support::process::Process;
 use crate::support::rig::{self, DAEMON_ACCOUNT, Rig, start_controllers};
+use crate::support::{kinds, kubelet, net};
 
-/// Runs the plugin. `port-forward` needs a kubelet, so the script answers it, and only for gc-daemon's real pod.
-/// `get` and `patch` go to the real kubectl.
+/// Runs the plugin. `get` and `patch` go to the real kubectl.
 const KUBECTL: &str = r#"#!/bin/sh
 case "$*" in
     "gc "*) shift; exec kubectl-gc "$@" ;;
-    "port-forward "*" --namespace gc-system pod/gc-daemon "*) echo "Forwarding from $DAEMON -> 10262" ;;
     "get "* | "patch "*) exec real-kubectl "$@" ;;
     *) echo "unexpected: kubectl $*" >&2; exit 1 ;;
 esac
@@ -35,6 +33,7 @@ pub struct Lab {
     pub daemon: Collector,
     launcher: Launcher,
     _controllers: Process,
+    _kubelet: net::Server,
     dir: RunDir,
     rig: Rig,
 }
@@ -79,7 +78,16 @@ impl Lab {
         let mut launcher = Launcher::new(Program::Daemon(daemon), rig.daemon_kubeconfig(), dir.path());
         launcher.settings.add_flags(&["--journal-file", &dir.file("journal").to_string_lossy()]);
         launcher.settings.add_flags(&[flag]);
-        Ok(Lab { daemon: launcher.start()?, launcher, _controllers: controllers, dir, rig })
+        let kubelet = kubelet::start(rig.api(), dir.path())?;
+        let daemon = launcher.start()?;
+        let lab = Lab { daemon, launcher, _controllers: controllers, _kubelet: kubelet, dir, rig };
+        lab.announce_daemon()?;
+        Ok(lab)
+    }
+
+    /// Only the port-forward to gc-daemon's real pod leads anywhere.
+    fn announce_daemon(&self) -> Result<()> {
+        self.dir.write("gc-system.gc-daemon.address", &self.daemon.url.replace("http://", "")).map(drop)
     }
 
     pub fn api(&self) -> &Api {
@@ -89,7 +97,7 @@ impl Lab {
     pub fn restart_daemon(&mut self) -> Result<()> {
         self.daemon.process.terminate(DEADLINE)?;
         self.daemon = self.launcher.start()?;
-        Ok(())
+        self.announce_daemon()
     }
 
     /// Creates a running pod with gc-daemon's label in a new namespace. If `is_real`, it has gc-daemon's permissions.
@@ -98,6 +106,7 @@ impl Lab {
         let mut pod = unschedulable_pod();
         pod["metadata"] = json!({ "name": "gc-daemon", "labels": { "app.kubernetes.io/name": "gc-daemon" } });
         pod["spec"]["serviceAccountName"] = "gc-daemon".into();
+        pod["spec"]["nodeName"] = kubelet::NODE.into();
         self.api().create(&kinds::pod().path(namespace, ""), &pod)?;
         let status = kinds::pod().path(namespace, "gc-daemon") + "/status";
         self.api().patch_existing(&status, &json!({ "status": { "phase": "Running" } }))?;
@@ -121,9 +130,7 @@ impl Lab {
             .current_dir(self.dir.path())
             .env("PATH", path)
             .env("HOME", self.dir.path().join(".home"));
-        shell
-            .env("KUBECONFIG", self.rig.admin_kubeconfig())
-            .env("DAEMON", self.daemon.url.replace("http://", ""));
+        shell.env("KUBECONFIG", self.rig.admin_kubeconfig());
         let output = shell.output().doing(|| format!("cannot run {line}"))?;
         Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     }

@@ -4,24 +4,16 @@
 observer() { grep -o '"metricsBindAddress":"[^"]*' ../observer.log | tail -n 1 | cut -d '"' -f 4; }
 is_observing() { curl -fs "http://$(observer)/readyz" > /dev/null; }
 
-# The plugin finds a source by its pod. The rig has no kubelet, so a script answers `kubectl port-forward`.
+# The plugin finds a source by its pod. The node is that of support/kubelet.rs.
 announce() {
-    kubectl -n kube-system run "$1" --image none --labels "app.kubernetes.io/name=$1"
+    kubectl -n kube-system run "$1" --image none --labels "app.kubernetes.io/name=$1" \
+        --overrides '{"spec": {"nodeName": "forwarding", "tolerations": [{"operator": "Exists"}]}}'
     kubectl -n kube-system patch "pod/$1" --subresource status -p 'status: {phase: Running}'
 }
 
 forward_ports() {
-    mkdir -p bin
-    cat > bin/kubectl << END
-#!/bin/sh
-case "\$*" in
-    port-forward*pod/gc-daemon-trash*) echo "Forwarding from $(address | cut -d / -f 3) -> 10262" ;;
-    port-forward*) echo "Forwarding from $(observer) -> 10262"; exec sleep 60 ;;
-    *) exec $(command -v kubectl) "\$@" ;;
-esac
-END
-    chmod +x bin/kubectl
-    PATH=$PWD/bin:$PATH
+    address | cut -d / -f 3 > ../kube-system.gc-daemon-trash.address
+    observer > ../kube-system.gc-daemon.address
 }
 
 # The namespace and the subject of each row in the last output.
@@ -70,7 +62,8 @@ account--with_sources() {
 account--after_restart() {
     soon is_observing; forward_ports
     ask_commands; soon page_has_the_disk
-    kubectl -n kube-system delete pods gc-daemon gc-daemon-trash
+    kubectl -n kube-system delete pods gc-daemon gc-daemon-trash --force
+    kubectl delete node forwarding
 }
 
 # The cause and the offered command of each accident below, from `why`, `deleted` and the page.
@@ -139,6 +132,5 @@ causes--alone() {
 
 # The case `account` has announced the sources.
 causes--with_sources() {
-    forward_ports
     compare_causes
 }

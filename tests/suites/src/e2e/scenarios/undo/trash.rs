@@ -8,9 +8,9 @@ use super::lab::Lab;
 use crate::e2e::world::{DEADLINE, World};
 use crate::support::cargo::build_daemon;
 use crate::support::failure::Result;
-use crate::support::kinds;
 use crate::support::poll::{Poll, eventually};
 use crate::support::process::{Process, tied};
+use crate::support::{kinds, kubelet};
 
 pub fn trash(world: &mut World<'_>) -> Result<()> {
     let daemon = world.flags().suite.daemon.clone().map_or_else(build_daemon, Ok)?;
@@ -32,6 +32,7 @@ pub fn trash(world: &mut World<'_>) -> Result<()> {
         "account--alone",
         "causes--alone",
     ])?;
+    let _kubelet = kubelet::start(lab.rig.api(), lab.dir.path())?;
     lab.run(&["account--with_sources"])?;
     lab.run(&["causes--with_sources"])?;
     drop(observer);
