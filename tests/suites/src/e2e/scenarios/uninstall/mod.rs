@@ -102,7 +102,12 @@ fn built_in_rules_are_known(lab: &mut Lab) -> Result<()> {
         )?;
     }
     let output = lab.run("kubectl gc delete svc/legacy -n default --as alice --yes --no-save", 0)?;
-    contains(&output, &["you may not list them: podtemplates, csistoragecapacities", "Done."])
+    contains(&output, &["you may not list them: podtemplates, csistoragecapacities", "Done."])?;
+
+    contains(&lab.run(DELETE, 3)?, &["would strand rolebinding.rbac.authorization.k8s.io/db-operator"])?;
+    let own = "rolebinding/system:aggregate-to-admin -n default --as alice --yes --allow-unlisted";
+    contains(&lab.run(&format!("kubectl gc delete {own}"), 3)?, &["would lock you out"])?;
+    lab.run("kubectl delete rolebinding db-operator -n default", 0).map(drop)
 }
 
 fn interrupted_deletion_continues(lab: &mut Lab) -> Result<()> {
