@@ -1,10 +1,10 @@
 //! Runs `kubectl gc ui` as a child process.
 
 use std::error::Error;
+use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::{env, fs};
 
 use crate::collector::kubeconfig;
 use crate::play::programs;
