@@ -109,7 +109,7 @@ impl PortForward {
         cluster: &Cluster,
         DaemonPod { namespace, name }: &DaemonPod,
     ) -> Result<PortForward, ForwardError> {
-        let port = PodPort::new(&cluster.client, namespace, name, PORT);
+        let port = PodPort::new(cluster.lend_client(), namespace, name, PORT);
         port.connect().map_err(|error| ForwardError::Forward { pod: name.clone(), error })?;
         Ok(PortForward { pod: format!("pod/{name}"), port })
     }

@@ -173,7 +173,6 @@ impl Appraiser {
                 });
                 self.read(cluster, &ids.collect::<Vec<_>>())
             }
-            _ => Vec::new(),
         }
     }
 

@@ -32,14 +32,16 @@ pub(crate) trait Change {
     /// The action in the prompt "Do you want to ...?". `None` if there is nothing to do.
     fn question(&self) -> Option<String>;
 
-    /// Lets the server check requests. `sender` sends only dry runs.
+    /// Lets the server check requests. The sender sends only dry runs.
     fn rehearse(
         &mut self,
-        cluster: &mut ClusterView,
-        sender: &Sender,
-        rehearsal: Rehearsal,
-        out: &mut Report<'_>,
-    ) -> Result<(), Failure>;
+        _: &mut ClusterView,
+        _: &Sender,
+        _: Rehearsal,
+        _: &mut Report<'_>,
+    ) -> Result<(), Failure> {
+        Ok(())
+    }
 
     /// Saves what it takes to undo the change.
     fn save(&mut self, _: &mut ClusterView, _: &mut Report<'_>) -> Result<(), Failure> {

@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::{PatchError, contents, disk_loss, groups, name_claims_of, patch_volume};
 use crate::args::Confirmation;
 use crate::cluster::{Cluster, ClusterView, map_in_parallel};
-use crate::driver::{Change, Driver, Rehearsal, Sender};
+use crate::driver::{Change, Driver, Sender};
 use crate::output::failure::{Failure, Kind};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
@@ -189,16 +189,6 @@ impl Change for Retain {
     }
 
     /// A patch that fails makes nothing worse, and there is no time to lose.
-    fn rehearse(
-        &mut self,
-        _: &mut ClusterView,
-        _: &Sender,
-        _: Rehearsal,
-        _: &mut Report<'_>,
-    ) -> Result<(), Failure> {
-        Ok(())
-    }
-
     fn apply(
         &mut self,
         cluster: &mut ClusterView,

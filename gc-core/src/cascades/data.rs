@@ -65,7 +65,6 @@ impl DataAtStake {
             Some(Stake::Namespace) => "everything in the namespace",
             Some(Stake::Definition) => "all objects of the defined kind, in all namespaces",
             Some(Stake::Data(rule)) => rule.destroys,
-            Some(_) => "its data",
             None if (node.api_version(), node.kind()) == ("v1", "Secret") => "passwords and keys",
             None => return None,
         })

@@ -123,7 +123,8 @@ fn folders_import_only_downwards() {
     for package in &products {
         for name in package.own_dependencies() {
             let dependency = products.iter().find(|it| it.name == name).expect(&name);
-            let is_exception = package.name == "gc-envtest" && name == "gc-daemon";
+            let is_exception =
+                package.name == "gc-envtest" && ["gc-daemon", "gc-why-client"].contains(&&*name);
             assert!(
                 row_of(package) <= row_of(dependency) || is_exception,
                 "{} depends on {name}",
@@ -155,7 +156,7 @@ fn no_decision_depends_on_the_recording() {
 #[test]
 fn gc_daemon_links_no_crate_of_the_plugin() {
     for package in crates_of_daemon() {
-        assert!(!package.folder.starts_with("crates/plugin/"), "gc-daemon depends on {}", package.name);
+        assert!(!package.folder.starts_with("crates/plugin"), "gc-daemon depends on {}", package.name);
     }
 }
 

@@ -70,6 +70,7 @@ fn cli_reads_through_one_module() {
     assert_eq!(files_with("Client::new("), ["cluster/api.rs", "cluster/daemon.rs"]);
     // These pass the client to the `Writer`, or to a crate that reports its own failures.
     let borrowers = [
+        "cluster/port_forward.rs",
         "cluster/users.rs",
         "commands/undo/early.rs",
         "driver/mod.rs",

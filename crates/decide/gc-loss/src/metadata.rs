@@ -6,7 +6,6 @@ use crate::rule::{Class, Rule};
 
 /// Why the deletion of an object can destroy data. Metadata does not show the settings that keep the data, such as a
 /// volume's reclaim policy, so the data may also survive.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stake {
     /// A PersistentVolumeClaim takes its volume along.

@@ -11,7 +11,6 @@ use crate::pattern::matches;
 pub static FINALIZERS: &str = include_str!("finalizers.tsv");
 
 /// What sort of thing is destroyed.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
     /// The contents of a disk, a pool or a bucket.
@@ -60,7 +59,6 @@ impl Class {
 }
 
 /// What is destroyed with an object. The texts are sentence fragments without a full stop.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rule {
     /// The finalizer, in which `*` matches any text. Empty if the rule is for all objects of a kind.

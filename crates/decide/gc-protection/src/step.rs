@@ -32,7 +32,6 @@ pub enum Answer {
 
 /// A request that changes an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Write {
     /// The request, with the UID and the resourceVersion as preconditions.
     pub request: Request,
@@ -64,7 +63,6 @@ pub enum Outcome {
 
 /// A terminating object that stays.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct Wait {
     /// The object.
     pub object: Key,

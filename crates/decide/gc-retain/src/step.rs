@@ -30,7 +30,6 @@ const PROTECTION_FINALIZER: &str = "kubernetes.io/pv-protection";
 
 /// What was just read about one volume.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Reading<'a> {
     /// The volume.
     pub volume: Volume<'a>,
@@ -50,7 +49,6 @@ pub struct Reading<'a> {
 
 /// What to do next for a volume.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Step<'a> {
     /// Read the claim, set [`Reading::claim`], and ask again.
     ReadClaim,

@@ -26,7 +26,6 @@ struct SeenVolume {
 
 /// What the trash does with the volumes of one storage class.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ClassReport {
     /// The name of the class.
     pub name: String,

@@ -8,7 +8,6 @@ pub const TAG_LENGTH: usize = 4;
 
 /// `TIME:KEY:TAGS`. A frame of format 1 has no header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Header<'a> {
     /// When the frame was written, in seconds since the Unix epoch.
     pub time_s: i64,

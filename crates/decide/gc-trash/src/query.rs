@@ -8,7 +8,6 @@ use crate::segment::Segment;
 
 /// Selects frames. The answer can have more, but never fewer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Query {
     /// The start of the period in which the frames were written, in seconds since the Unix epoch.
     pub from_s: i64,
@@ -26,7 +25,6 @@ pub struct Query {
 
 /// A part of the answer to a [`Query`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Page {
     /// The files that have a selected frame or a problem, the newest first.
     pub files: Vec<FileFrames>,
@@ -36,7 +34,6 @@ pub struct Page {
 
 /// The selected frames of one file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FileFrames {
     /// The name of the file.
     pub name: String,

@@ -6,7 +6,6 @@ use gc_graph::Uid;
 use gc_loss::{Class, Rule};
 
 /// What a deletion removes and destroys, if all controllers do their work.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Assessment {
     /// All objects that go.
@@ -28,7 +27,6 @@ pub struct Assessment {
 }
 
 /// A controller deletes `object` because `cause` is deleted, although no owner reference says so.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Effect {
     /// The deleted object.
@@ -42,7 +40,6 @@ pub struct Effect {
 }
 
 /// How one deletion leads to another.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Route {
     /// A finalizer deletes the objects that the deleted one lists.
@@ -64,7 +61,6 @@ pub enum Route {
 }
 
 /// Data that is destroyed with an object.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Loss {
     /// The deleted object. For a claim whose volume is known, this is the volume.
@@ -91,7 +87,6 @@ pub struct Loss {
 }
 
 /// A claim, as its volume names it.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
     /// The namespace of the claim.
@@ -105,7 +100,6 @@ pub struct Claim {
 }
 
 /// How to keep data.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Remedy {
     /// No way is known.
@@ -117,7 +111,6 @@ pub enum Remedy {
 }
 
 /// An object whose finalizer deletes the objects that it lists.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pruning {
     /// The object with the inventory.
@@ -135,7 +128,6 @@ pub struct Pruning {
 }
 
 /// A finalizer whose controller can destroy anything.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unseen {
     /// The deleted object.

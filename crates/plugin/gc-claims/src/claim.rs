@@ -6,7 +6,6 @@ use serde_json::Value;
 
 /// A view of a whole PersistentVolumeClaim.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct VolumeClaim<'a> {
     /// The object as it was read.
     pub object: &'a Value,

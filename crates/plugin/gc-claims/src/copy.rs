@@ -22,7 +22,6 @@ pub struct Copies<'a> {
 
 /// One copy.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct StoredCopy<'a> {
     /// Its ID in the storage system. `None` until the driver has reported that.
     pub handle: Option<&'a str>,
@@ -32,7 +31,6 @@ pub struct StoredCopy<'a> {
 
 /// One VolumeSnapshotContent.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Content<'a> {
     /// The whole object.
     pub object: &'a Value,

@@ -18,7 +18,6 @@ const REFRESH: &str = "argocd.argoproj.io/refresh";
 
 /// How one sync is turned off and on.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Switch {
     /// The object to patch.
     pub sync: Reference,
@@ -58,7 +57,6 @@ pub fn authors_of(object: &Value) -> impl Iterator<Item = &str> {
 
 /// How some syncs are paused.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Pausing {
     /// In the order in which they are paused.
     pub switches: Vec<Switch>,

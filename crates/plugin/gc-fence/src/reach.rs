@@ -10,7 +10,6 @@ use serde_json::Value;
 
 /// What a deletion can affect.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Reach {
     /// The namespaces that it touches or deploys to. Some may not exist.
     pub namespaces: BTreeSet<String>,

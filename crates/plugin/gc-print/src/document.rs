@@ -10,7 +10,6 @@ pub struct Document {
 
 /// One part of a [`Document`]. Text can come from the cluster: the layout escapes it, except in `Verbatim`.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Block {
     /// Separates other blocks.
     EmptyLine,
@@ -42,7 +41,6 @@ pub enum Block {
 
 /// One cell of a table.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Cell {
     /// Words.
     Text(String),
@@ -54,7 +52,6 @@ pub enum Cell {
 
 /// The color of a heading, with its ANSI code.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum Color {
     /// The user has to act.
     Red = 31,

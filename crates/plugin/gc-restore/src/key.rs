@@ -29,7 +29,6 @@ pub(crate) const VOLUME: Kind<'_> = ("", "PersistentVolume");
 
 /// Names an object, in any version of its API. `Display` shows it as kubectl does, without the namespace.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct Key {
     /// Empty for a cluster-scoped object.
     pub namespace: String,

@@ -7,7 +7,6 @@ use gc_print::Command;
 
 /// The settings of a restore.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Options {
     /// The namespace of objects that name none.
     pub namespace: String,

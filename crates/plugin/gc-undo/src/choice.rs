@@ -7,7 +7,6 @@ use crate::disks::Storage;
 
 /// Why an answer chooses nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum NoChoice {
     /// The user wants none.
     Quit,

@@ -17,7 +17,6 @@ use crate::surroundings::Surroundings;
 
 /// What went with the chosen deletions, and what of it could not be read.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Contents {
     pub(crate) members: Records,
     /// The objects that only lose an owner, or that the members need.

@@ -12,7 +12,6 @@ use crate::source::{Answer, Origin, Query, Read, Scope};
 /// The deleted objects that a selection may mean. The caller passes the answer to each [`History::next_read`] to
 /// [`History::observe`], until there is no read left.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct History {
     /// What the user has asked for.
     pub selection: Selection,

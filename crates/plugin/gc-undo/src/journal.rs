@@ -9,7 +9,6 @@ use crate::record::{Period, Record};
 
 /// A deletion in the journal.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Noted {
     /// The object with only `apiVersion`, `kind`, and its namespace, name and UID.
     pub object: Value,

@@ -18,7 +18,6 @@ const ONGOING_MAX: usize = 5;
 /// The objects of all listed deletions. `restore` takes the newest object of a name, so an earlier deletion of the same
 /// name needs a file of its own.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct ListFiles {
     /// The deletions that are the latest of their names.
     pub latest: Vec<Value>,

@@ -28,7 +28,6 @@ const SYSTEM_NAMESPACE: &str = "kube-system";
 
 /// The deletions near the chosen ones whose objects are still missing.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Neighbors {
     /// The objects that follow no other.
     pub roots: Vec<Record>,

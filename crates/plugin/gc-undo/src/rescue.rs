@@ -28,7 +28,6 @@ const SNAPSHOT: Kind = Kind { group: "snapshot.storage.k8s.io", name: "VolumeSna
 
 /// The live objects that say whether a disk is about to be destroyed.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct LiveStorage {
     /// The whole PersistentVolumes.
     pub volumes: Vec<Value>,

@@ -13,7 +13,6 @@ const NAMES_MAX: usize = 16;
 
 /// The arguments of a command. The default selects all deletions that are not routine.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Selection {
     /// The types, with or without names.
     pub types: Vec<Wanted>,

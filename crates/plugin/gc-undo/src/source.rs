@@ -15,7 +15,6 @@ pub trait Source {
 
 /// Which source is asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Origin {
     /// The API server's last minutes.
     Server,
@@ -25,7 +24,6 @@ pub enum Origin {
 
 /// A query for one source.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Read {
     /// The source.
     pub origin: Origin,
@@ -35,7 +33,6 @@ pub struct Read {
 
 /// What a source is asked. If it cannot know that, its answer is empty.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Query {
     /// The whole objects in a scope that were deleted.
     Deleted(Scope),
@@ -49,7 +46,6 @@ pub enum Query {
 
 /// The reply of a source.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Answer {
     /// The objects, and the resources that were not read in full.
     pub found: Findings,
@@ -65,7 +61,6 @@ pub struct Answer {
 
 /// A kind, or one name of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Wanted {
     /// The API group.
     pub group: String,
@@ -116,7 +111,6 @@ impl Wanted {
 
 /// A part of the past.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Scope {
     /// Empty for all kinds.
     pub kinds: Vec<Wanted>,
@@ -141,7 +135,6 @@ pub struct Scope {
 
 /// The versions that a search for the neighbors of one object has to look at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Brief {
     /// No neighbor was deleted before this version.
     pub start: u64,

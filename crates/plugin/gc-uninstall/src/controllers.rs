@@ -14,7 +14,6 @@ use crate::references;
 
 /// The objects of one kind in one namespace that have the same finalizer, and so the same controller.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Group {
     /// The finalizer.
     pub finalizer: String,

@@ -7,7 +7,6 @@ use gc_graph::Uid;
 use gc_inventory::{Inventory, Preview};
 
 /// The objects to delete, and the cluster around them.
-#[non_exhaustive]
 #[derive(Clone, Debug)]
 pub struct Deletion<'a> {
     pub(crate) inventory: &'a Inventory,

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use gc_graph::Uid;
 
 /// Why objects depend on a program in the cluster.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
     /// They have this finalizer, which the program removes.
@@ -25,7 +24,6 @@ pub enum Reason {
 }
 
 /// Objects that have to be gone before a program is deleted.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Need {
     /// Why the clients need the program.

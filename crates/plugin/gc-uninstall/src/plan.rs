@@ -9,7 +9,6 @@ use gc_inventory::Preview;
 use crate::need::{Need, Reason};
 
 /// What a deletion removes, and in which order.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
     /// The result of all stages together.
@@ -27,7 +26,6 @@ pub struct Plan {
 }
 
 /// Requests that can be sent without waiting in between.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stage {
     /// What the stage is for.
@@ -39,7 +37,6 @@ pub struct Stage {
 }
 
 /// What a stage deletes.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StageKind {
     /// Objects that need a controller or a server, with the owners that would create them again.
@@ -51,7 +48,6 @@ pub enum StageKind {
 }
 
 /// One DELETE request.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delete {
     /// The object, and the precondition of the request.
@@ -63,7 +59,6 @@ pub struct Delete {
 }
 
 /// Objects that would lose a program that they need.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stranded {
     /// Why they need it.

@@ -29,7 +29,6 @@ pub struct Callers {
 
 /// The Services that a deletion leaves without a server.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct LostServices {
     /// Each with the workloads behind it, if a webhook or an API calls it.
     pub backends: BTreeMap<Service, Vec<Uid>>,

@@ -19,7 +19,6 @@ use crate::walk::{Walk, obstacles};
 use crate::{Outlook, price, rights};
 
 /// What a user asks about.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Subject {

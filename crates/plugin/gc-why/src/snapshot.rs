@@ -11,7 +11,6 @@ const FORMAT: &str = "kubectl-gc-why-snapshot";
 const VERSION: u64 = 1;
 
 /// Everything that is needed to repeat a diagnosis without the cluster.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Snapshot {

@@ -46,7 +46,6 @@ impl KnownFinalizer {
 }
 
 /// A row of gc-loss's table: a [`KnownFinalizer`], what its controller destroys, and the names of that controller.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FinalizerEntry {
     /// The controller, the consequences of removing the finalizer by hand, and advice.

@@ -23,7 +23,6 @@ const CHAIN_MAX: usize = 10;
 /// The objects that are being deleted, by cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Stuck {
     /// The number of objects that are being deleted. For one namespace, the namespace itself does not count.
     pub count: usize,
@@ -36,7 +35,6 @@ pub struct Stuck {
 /// A [`Cause`], and the objects to which it applies.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct StuckCause {
     /// The variant of [`Cause`]: `Finalizer`, `NotDeleted`, `Containers` or `Nothing`.
     pub cause: &'static str,

@@ -13,7 +13,6 @@ pub struct Owner {
 
 /// What an owner reference leads to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum OwnerState {
     /// The owner has outlived its dependent.
     Exists,

@@ -39,7 +39,6 @@ const RESOURCES_MAX: usize = 32;
 
 /// The type of the deletion that has taken an object along.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Cause {
     /// The object itself was deleted.
     Direct,
@@ -77,7 +76,6 @@ impl Cause {
 
 /// How much is lost with an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Category {
     /// Pods, Jobs, what they own other than claims, and objects with scratch data. A healthy cluster
     /// deletes them all the time.
@@ -178,7 +176,6 @@ impl Deleted {
 
 /// What the log should say about a cascade or a burst.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Report {
     /// The object whose deletion has taken the others along. `None` for a burst: many deletions in a short time, other
     /// than those of transient objects and of the contents of namespaces and definitions.

@@ -5,7 +5,6 @@ use gc_threads::ThreadError;
 
 /// Why a controller cannot start or continue. The message is one line that says what to do.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// A required thread could not be started, or has ended.
     #[error(transparent)]

@@ -7,7 +7,6 @@ use serde::Serialize;
 
 /// The results of the last checks of the account.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Account {
     /// `None` until the API server was asked.
     pub write_access: Option<WriteAccess>,
@@ -18,7 +17,6 @@ pub struct Account {
 /// Whether the account may delete and patch objects. Each text is a message for the user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase", tag = "state", content = "message")]
-#[non_exhaustive]
 pub enum WriteAccess {
     /// It may, for all resources in all namespaces.
     Allowed,

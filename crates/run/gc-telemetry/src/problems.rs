@@ -23,7 +23,6 @@ pub(crate) struct Problems {
 
 /// Selects the held deletions that `/status` lists.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct HoldFilter<'a> {
     /// Only those that can have objects in this namespace; empty for all.
     pub namespace: &'a str,

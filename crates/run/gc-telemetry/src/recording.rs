@@ -42,7 +42,6 @@ const REFERENCE_BYTES: usize = 200;
 
 /// A recording cannot start. The message is one line that says what to do.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum RecordingError {
     /// This directory cannot be created.
     #[error("--record {path}: {1}; use another directory", path = .0.display())]

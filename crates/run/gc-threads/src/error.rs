@@ -4,7 +4,6 @@ use std::io;
 
 /// A required thread does not run. The message is one line that says what to do.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ThreadError {
     /// The system has refused to start the thread.
     #[error(

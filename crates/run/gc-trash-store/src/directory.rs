@@ -16,7 +16,6 @@ const STATE_BYTES_MAX: u64 = 32 << 20;
 
 /// Why a trash cannot be used.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// A file cannot be read or written.
     #[error("{}: {}", .0.display(), .1)]

@@ -119,7 +119,8 @@ pub(super) fn check_own_access(cluster: &ClusterView, targets: &[Uid], style: &S
         map_in_parallel(Vec::from_iter(BTreeSet::from_iter(places)), |[group, resource, namespace]| {
             let attributes =
                 json!({"verb": "delete", "group": group, "resource": resource, "namespace": namespace});
-            cluster.client.review_own_access(&attributes).map(|status| (namespace, status))
+            let review = cluster.ask(&resource, |client| client.review_own_access(&attributes));
+            review.needed().map(|status| (namespace, status))
         });
     let reviews = match reviews.into_iter().collect::<Result<Vec<_>, _>>() {
         // A server without access reviews has no RBAC.

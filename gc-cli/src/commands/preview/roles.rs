@@ -29,7 +29,7 @@ pub(super) fn needs(cluster: &mut ClusterView, deleted: &[Uid]) -> Vec<Need> {
     let mut needs = Vec::new();
     for (resource, namespace) in lists {
         let Some(resource) = cluster.built_in(RBAC, resource).cloned() else { continue };
-        let listed = cluster.client.clone().list_objects(&resource, namespace, &mut |binding| {
+        for binding in cluster.list_whole(&resource, namespace).optional().into_iter().flatten() {
             let role = roles.iter().find(|(_, role)| {
                 [binding.text("roleRef.kind"), binding.text("roleRef.name")]
                     == [&role.resource.kind, &role.name]
@@ -42,8 +42,7 @@ pub(super) fn needs(cluster: &mut ClusterView, deleted: &[Uid]) -> Vec<Need> {
                 need.require_any([uid.clone()]);
                 needs.push(need);
             }
-        });
-        cluster.noting(&resource, listed);
+        }
     }
     gc_uninstall::controllers::merge(needs)
 }

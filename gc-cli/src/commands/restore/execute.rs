@@ -12,7 +12,7 @@ use super::read::{read, request_error};
 use super::{disks, leftovers, print, safe_point, send};
 use crate::args::{DryRun, Format};
 use crate::cluster::{Cluster, ClusterView, map_in_parallel};
-use crate::driver::{Change, Driver, Rehearsal, Sender};
+use crate::driver::{Change, Driver, Sender};
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
@@ -103,16 +103,6 @@ impl Change for Start<'_, '_> {
 
     fn question(&self) -> Option<String> {
         Some("start it now".into())
-    }
-
-    fn rehearse(
-        &mut self,
-        _: &mut ClusterView,
-        _: &Sender,
-        _: Rehearsal,
-        _: &mut Report<'_>,
-    ) -> Result<(), Failure> {
-        Ok(())
     }
 
     fn apply(

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::args::Confirmation;
 use crate::cluster::{Cluster, ClusterView};
-use crate::driver::{Change, Driver, Rehearsal, Sender};
+use crate::driver::{Change, Driver, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 
@@ -74,16 +74,6 @@ impl Change for Definitions {
     }
 
     /// The rehearsal of the restore covers these requests.
-    fn rehearse(
-        &mut self,
-        _: &mut ClusterView,
-        _: &Sender,
-        _: Rehearsal,
-        _: &mut Report<'_>,
-    ) -> Result<(), Failure> {
-        Ok(())
-    }
-
     fn apply(
         &mut self,
         cluster: &mut ClusterView,

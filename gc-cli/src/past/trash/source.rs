@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use gc_trash::{FileFrames, Index, Page, Query, Segment, State};
+use gc_trash::{Index, Page, Query, Segment, State};
 use gc_trash_store::{read_index, search};
 
 use crate::cluster::daemon::{self, Daemon};
@@ -14,8 +14,6 @@ const FILTER_BYTES_MAX: usize = 3_000;
 pub(super) enum Source {
     Directory(PathBuf),
     Daemon(Daemon),
-    /// A gc-daemon that writes format 1. It cannot search, and serves one file for each request.
-    OldDaemon(Daemon, Vec<Segment>),
 }
 
 impl Source {
@@ -25,20 +23,21 @@ impl Source {
     }
 
     pub(super) fn of_daemon(daemon: Daemon) -> Result<(Source, State), Failure> {
-        let Index { state, segments } = daemon.get("/debug/trash").map_err(|failure| {
+        let Index { state, .. } = daemon.get("/debug/trash").map_err(|failure| {
             let is_off = daemon.flag("trash-dir").is_some_and(|directory| directory.is_empty());
             if is_off { Failure::new("this gc-daemon runs without --trash-dir") } else { failure }
         })?;
-        let source =
-            if state.format == 1 { Source::OldDaemon(daemon, segments) } else { Source::Daemon(daemon) };
-        Ok((source, state))
+        if state.format == 1 {
+            return Err(Failure::new("this gc-daemon cannot search its trash")
+                .hint("upgrade it, or name a copy of its directory with --trash"));
+        }
+        Ok((Source::Daemon(daemon), state))
     }
 
     pub(super) fn page(&self, query: &Query) -> Result<Page, Failure> {
         match self {
             Source::Directory(directory) => search(directory, query).map_err(Failure::of),
             Source::Daemon(daemon) => daemon.get(&search_path(query)),
-            Source::OldDaemon(daemon, segments) => Ok(page_of_one_file(daemon, segments, query)),
         }
     }
 }
@@ -66,18 +65,4 @@ fn unless_too_long(filter: &str) -> &str {
     // Each comma takes three bytes in a URL.
     let bytes = filter.len() + 2 * filter.matches(',').count();
     if bytes <= FILTER_BYTES_MAX { filter } else { "" }
-}
-
-fn page_of_one_file(daemon: &Daemon, segments: &[Segment], query: &Query) -> Page {
-    let mut page = Page::default();
-    if let Some(segment) = query.files(segments).first() {
-        let mut file = FileFrames::new(segment.file_name());
-        match daemon.get(&daemon::path("/debug/trash", &[("file", &file.name)])) {
-            Ok(frames) => file.frames = frames,
-            Err(_) => file.problem = Some("gc-daemon has not sent them".into()),
-        }
-        page.next = Some(file.name.clone());
-        page.files.push(file);
-    }
-    page
 }

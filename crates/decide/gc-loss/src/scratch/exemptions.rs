@@ -12,7 +12,6 @@ const DIRECT: &str = ":direct";
 
 /// The objects whose data is scratch data. One matching entry is enough.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Exemptions {
     /// Namespaces, with their contents. A name that ends with `*` is a prefix.
     pub namespaces: Vec<String>,
@@ -48,7 +47,6 @@ impl Exemptions {
 
 /// A kind whose direct and indirect dependents have scratch data. It is written `KIND.GROUP` or `KIND.GROUP:direct`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ExemptOwner {
     /// In any case, because kubectl prints kinds in lower case.
     pub kind: String,

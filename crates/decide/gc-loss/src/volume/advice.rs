@@ -10,7 +10,6 @@ use super::{Reclaim, Volume, keys};
 
 /// Something that a person can do with a volume.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Advice {
     /// Set the policy Retain.
     Retain,

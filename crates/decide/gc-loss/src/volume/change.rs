@@ -7,7 +7,6 @@ use super::{Evidence, Mark, Phase, Reclaim, Record, Volume, keys};
 
 /// A change of a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Change<'a> {
     /// Adds the label, so that the admission policy stops its release.
     Mark {

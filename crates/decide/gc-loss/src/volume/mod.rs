@@ -51,7 +51,6 @@ pub const PROVISIONER_FINALIZERS: [&str; 2] =
 
 /// A view of a whole PersistentVolume.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Volume<'a> {
     /// The object as it was read.
     pub object: &'a Value,

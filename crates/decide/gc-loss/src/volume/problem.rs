@@ -4,7 +4,6 @@ use super::{Advice, Doubt, Phase, Reclaim, Volume, keys};
 
 /// Something about a volume that needs a person.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Problem {
     /// The volume of this name has the same disk.
     SharedDisk(String),

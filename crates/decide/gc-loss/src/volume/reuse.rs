@@ -26,7 +26,6 @@ const UID_PARTS: [usize; 5] = [8, 4, 4, 4, 12];
 
 /// Why a later volume may get the same storage.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Doubt {
     /// The location lacks the volume's name.
     Location,

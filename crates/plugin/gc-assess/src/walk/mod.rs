@@ -23,7 +23,6 @@ use crate::assessment::{Assessment, Effect, Loss, Route};
 use crate::facts::{Answer, Cluster, Facts, Question};
 
 /// What the user has asked for.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     /// The objects that the user has named or selected.

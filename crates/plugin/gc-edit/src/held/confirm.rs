@@ -9,7 +9,6 @@ use crate::held::listing::Listing;
 
 /// The plan for one held deletion.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Confirmation {
     /// The deletion.
     pub hold: HeldCascade,

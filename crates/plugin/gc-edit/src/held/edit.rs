@@ -15,7 +15,6 @@ pub enum Stale {
 
 /// A change to the owner references of one object.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Edit {
     /// The object.
     pub target: Target,

@@ -13,7 +13,6 @@ use crate::wake;
 
 /// What can be kept of one held deletion.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Rescue {
     /// The deletion.
     pub hold: HeldCascade,

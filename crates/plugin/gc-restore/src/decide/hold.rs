@@ -38,7 +38,6 @@ const STUCK_AFTER_S: i64 = 3_600;
 
 /// A terminating object whose deletion the restore could finish, or would wait for in vain.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Hold {
     /// The terminating object.
     pub object: Key,

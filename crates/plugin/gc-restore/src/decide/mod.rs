@@ -37,7 +37,6 @@ use crate::saved::embedded::Replacements;
 
 /// What a restore does, or has done, with one object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Action {
     /// Creates it.
     Create,

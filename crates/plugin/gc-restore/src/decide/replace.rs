@@ -20,7 +20,6 @@ use crate::saved::claims::volume_of;
 
 /// An object that has the name of a saved one, but other data.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Newcomer {
     /// Its name.
     pub key: Key,
@@ -34,7 +33,6 @@ pub struct Newcomer {
 
 /// The writes that make way for one saved object. The caller stops at the first that fails.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Replacement {
     /// Merge patches with the UID and the resourceVersion as preconditions, in their order.
     pub patches: Vec<(Target, Value)>,

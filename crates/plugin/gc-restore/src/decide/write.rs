@@ -20,7 +20,6 @@ pub enum Method {
 
 /// A request that the caller sends once. It passes the reply to [`Restore::written`](crate::Restore::written).
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Write {
     /// The kind of request.
     pub method: Method,

@@ -18,7 +18,6 @@ use crate::saved::claims::{claim_of, volume_of};
 
 /// An application that is yet to get its disks, of which only some have survived.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct MixedDisks {
     /// A custom resource, or a StatefulSet with several replicas.
     pub application: Key,

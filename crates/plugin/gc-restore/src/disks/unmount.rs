@@ -95,7 +95,6 @@ pub enum Caution {
 
 /// How the user lets the mounted claims of one namespace go.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Plan {
     /// What to know first.
     pub cautions: BTreeSet<Caution>,

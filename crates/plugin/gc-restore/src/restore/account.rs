@@ -36,7 +36,6 @@ pub struct StorageRead {
 
 /// What has become of one saved claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ClaimAccount {
     /// The claim.
     pub claim: Key,
@@ -54,7 +53,6 @@ pub struct ClaimAccount {
 
 /// What has become of the saved objects.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Account {
     /// Each claim that has had a disk.
     pub claims: Vec<ClaimAccount>,

@@ -1,6 +1,4 @@
 //! The single steps of a [`Preparation`](crate::Preparation): volumes, deployers, permissions and deletions under way.
-//!
-//! The hidden methods are public only because released programs may call them. New callers use the `Preparation`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

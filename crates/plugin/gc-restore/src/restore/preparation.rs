@@ -40,7 +40,6 @@ enum Stage {
 }
 
 /// A restore that can show its plan.
-#[non_exhaustive]
 pub struct Prepared {
     /// The restore.
     pub restore: Restore,

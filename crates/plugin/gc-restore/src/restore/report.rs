@@ -25,7 +25,6 @@ const CONTRADICTIONS: [(Reason, Reason); 3] = [
 
 /// One object of a plan or of a result.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Entry {
     /// The object.
     pub key: Key,

@@ -28,7 +28,6 @@ use crate::saved::progress_mark::is_unfinished;
 
 /// A rescued disk that goes to a custom resource, or to StatefulSets with several replicas.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Handover {
     /// The claim of the disk.
     pub claim: Key,

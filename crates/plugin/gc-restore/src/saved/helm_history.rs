@@ -8,7 +8,6 @@ use crate::saved::archive::{Archive, Item};
 
 /// Where Helm keeps the records of one release.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct Release {
     /// `Secret` or `ConfigMap`.
     pub kind: String,

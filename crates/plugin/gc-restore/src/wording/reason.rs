@@ -5,7 +5,6 @@ macro_rules! reasons {
     ($($(#[$doc:meta])* $name:ident,)*) => {
         /// The kind of a [`Remark`](crate::Remark). Remarks are printed in this order, which is alphabetical.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        #[non_exhaustive]
         pub enum Reason {
             $($(#[$doc])* $name,)*
         }

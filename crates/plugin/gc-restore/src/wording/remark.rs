@@ -7,7 +7,6 @@ use crate::options::Options;
 
 /// Something that the user should know about an object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct Remark {
     /// A word for scripts, such as `OwnerMissing`.
     pub reason: &'static str,

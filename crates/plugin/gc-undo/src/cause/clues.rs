@@ -31,7 +31,6 @@ pub struct Clues {
 
 /// What the journal of gc-daemon says about the deletion of one object.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct JournalClues {
     /// The first of the deletions that were seen to lead to it.
     pub root: Option<ObjectId>,

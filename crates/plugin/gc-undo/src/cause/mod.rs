@@ -13,7 +13,6 @@ pub use self::clues::{Clues, JournalClues};
 
 /// Why an object was deleted. `Display` says it in whole sentences.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Cause {
     /// The object whose deletion has taken it along. `None` if it was the first to go.
     pub leader: Option<Leader>,
@@ -25,7 +24,6 @@ pub struct Cause {
 
 /// An object whose deletion has taken others along.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Leader {
     /// The object.
     pub id: ObjectId,
@@ -35,7 +33,6 @@ pub struct Leader {
 
 /// Why the first object of a deletion went.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Trigger {
     /// The garbage collector has found none of these owners.
     LostOwners(Vec<Owner>),

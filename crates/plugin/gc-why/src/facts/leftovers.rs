@@ -4,7 +4,6 @@ use gc_api::ObjectId;
 use serde::{Deserialize, Serialize};
 
 /// The objects of a missing namespace. They stay if its finalizer is removed by force.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Leftovers {

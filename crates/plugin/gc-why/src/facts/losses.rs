@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 pub(crate) const CLAIMS: &str = "persistentvolumeclaims";
 
 /// A deletion that is under way, or that a command would begin.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 #[expect(missing_docs, reason = "the variants describe their fields")]
@@ -27,7 +26,6 @@ pub enum Deletion {
 }
 
 /// What a [`Deletion`] destroys.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Losses {
@@ -38,7 +36,6 @@ pub struct Losses {
 }
 
 /// A [`gc_assess::Loss`] or a [`gc_assess::Pruning`] that can be stored.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Loss {

@@ -15,7 +15,6 @@ pub(crate) const ANY_FAILURE: &str = "*";
 
 /// Something that the caller has to find out. No question changes the cluster. A resource is written as in kubectl,
 /// such as `deployments.apps`. In a list, an empty namespace means all namespaces.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 #[expect(missing_docs, reason = "the variants describe their fields")]
@@ -50,7 +49,6 @@ pub enum Question {
 }
 
 /// The answer to a [`Question`].
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Answer {
@@ -81,7 +79,6 @@ pub enum Answer {
 }
 
 /// What holds terminating objects, as far as the metadata of objects shows.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Holders {
@@ -100,7 +97,6 @@ pub struct Holders {
 }
 
 /// Objects that still exist for the same reason.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Group {
@@ -176,7 +172,6 @@ impl Group {
 }
 
 /// A [`gc_explain::Cause`] that can be stored.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Reason {
@@ -206,7 +201,6 @@ impl From<&gc_explain::Cause> for Reason {
 }
 
 /// The owners of an object that is not terminating, as the garbage collector sees them.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Owners {
@@ -222,7 +216,6 @@ pub struct Owners {
 }
 
 /// A [`gc_core::Class`] that can be stored.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum OwnerClass {

@@ -8,7 +8,6 @@ use crate::facts::Missing;
 use crate::signs::logs::Container;
 
 /// Whether a controller can do its work. A better state is smaller.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum State {
     /// It runs.

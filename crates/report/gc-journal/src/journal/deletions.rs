@@ -22,7 +22,6 @@ pub const DELETED_OBJECTS_MAX: usize = 8_000;
 ///
 /// A type is a kind or a plural, in any case, such as `widget` or `widgets`. It may end with a dot and the API group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DeletionQuery {
     /// The start of the period.
     pub since: Timestamp,
@@ -49,7 +48,6 @@ pub struct DeletionQuery {
 /// A page of deleted objects, and the root causes of all pages.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Deletions {
     /// The start of the requested period.
     #[serde(with = "as_text")]
@@ -98,7 +96,6 @@ pub struct Deletions {
 /// An object that was deleted. It may still be terminating.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct DeletedObject {
     /// When the object was deleted, or first known to be absent. Never later than the deletions that it caused.
     #[serde(with = "as_text")]
@@ -132,7 +129,6 @@ pub struct DeletedObject {
 
 /// A deletion that caused others, and was not caused by one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Cause {
     /// The object that was deleted first.
     #[serde(flatten)]

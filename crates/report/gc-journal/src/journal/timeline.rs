@@ -13,7 +13,6 @@ const STEPS: [i64; 12] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 900, 3_600, 86_400]
 /// The numbers of deletions from the first one to the last, in steps of equal length.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Timeline {
     /// When the first step begins.
     #[serde(with = "as_text")]

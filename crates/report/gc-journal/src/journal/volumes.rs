@@ -22,7 +22,6 @@ const EXAMPLES_MAX: usize = 2;
 /// What metadata shows of a deleted claim or volume. The most urgent comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub enum Fate {
     /// The claim is terminating. The policy `Retain` keeps its volume.
     ClaimTerminating,
@@ -45,7 +44,6 @@ pub enum Fate {
 /// A claim and its volume, of which at least one was deleted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct DeletedVolume {
     /// When the claim was seen deleted. If it was not, when the volume was.
     #[serde(with = "as_text")]
@@ -69,7 +67,6 @@ pub struct DeletedVolume {
 
 /// The deleted claims and volumes, without those that have scratch data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Volumes {
     /// How many have each fate, including those that `items` omits.
     pub counts: BTreeMap<Fate, usize>,

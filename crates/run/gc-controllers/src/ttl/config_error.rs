@@ -15,7 +15,6 @@ pub struct ConfigError {
 
 /// What is wrong with a `--ttl-config` file. Each `usize` in a tuple is the index of a profile.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Problem {
     /// The file cannot be read, for this reason.
     #[error("{0}")]

@@ -14,7 +14,6 @@ use crate::ttl::now_ms;
 
 /// Why the jobs cannot be printed. The message is one line.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum ListError {
     /// The output cannot be written.
     #[error("{0}")]

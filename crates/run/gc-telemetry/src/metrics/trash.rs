@@ -9,7 +9,6 @@ use super::registry::{Labels, register};
 
 /// All are 0 without these flags.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct TrashMetrics {
     /// The volumes that are kept without a claim.
     pub kept_volumes: Gauge,

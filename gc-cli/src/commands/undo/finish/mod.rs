@@ -21,7 +21,7 @@ use self::send::Writes;
 use super::flags::Flags;
 use crate::args::{DryRun, Format};
 use crate::cluster::{ClusterView, map_in_parallel};
-use crate::driver::{Change, Driver, Rehearsal, Sender};
+use crate::driver::{Change, Driver, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::text::counted;
@@ -195,16 +195,6 @@ impl Change for Plan {
     }
 
     /// After a write that fails, the rest of the disk's rescue stays open.
-    fn rehearse(
-        &mut self,
-        _: &mut ClusterView,
-        _: &Sender,
-        _: Rehearsal,
-        _: &mut Report<'_>,
-    ) -> Result<(), Failure> {
-        Ok(())
-    }
-
     fn apply(
         &mut self,
         cluster: &mut ClusterView,

@@ -18,7 +18,6 @@ use crate::saved::claims::source_of;
 
 /// Whole objects. The volumes must be read before the claims, so that a patch fails if a claim has gone in between.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Facts {
     /// All PersistentVolumes.
     pub volumes: Vec<Value>,
@@ -43,7 +42,6 @@ pub struct Facts {
 
 /// What a rescue has left of one disk.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Disk {
     /// The name of its volume.
     pub name: String,

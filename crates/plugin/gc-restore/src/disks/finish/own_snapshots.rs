@@ -16,7 +16,6 @@ use crate::saved::claims::source_of;
 
 /// A snapshot whose copy a rescue keeps.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct OwnSnapshot {
     /// Its namespace.
     pub namespace: String,

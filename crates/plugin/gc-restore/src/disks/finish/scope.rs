@@ -13,7 +13,6 @@ use crate::key::{CLAIM, Key, SNAPSHOT, VOLUME, kind_of};
 
 /// The rescues that the arguments mean.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Scope {
     /// Empty for all.
     pub namespace: String,
@@ -27,7 +26,6 @@ pub struct Scope {
 
 /// A claim or a snapshot whose data gets a policy back that destroys it with this object.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Subject {
     /// The whole object.
     pub object: Value,

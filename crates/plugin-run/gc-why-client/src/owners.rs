@@ -9,7 +9,6 @@ use gc_why::{OwnerClass, Owners};
 
 /// What an owner reference leads to. `Display` says it in words.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum OwnerState<'k> {
     /// The owner exists, and is not terminating.
     Exists,

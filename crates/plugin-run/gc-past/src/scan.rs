@@ -28,7 +28,6 @@ const SAMPLED_OBJECTS_MAX: usize = 5_000;
 
 /// The result of [`Past::search`].
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Scan {
     /// The deleted objects.
     pub found: Findings,
