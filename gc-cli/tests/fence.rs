@@ -334,6 +334,20 @@ fn x10_unknown_finalizer_may_delete_the_claims_of_its_pods() {
 }
 
 #[test]
+fn unknown_finalizer_may_delete_the_claims_of_a_stopped_set() {
+    let site = Site::new(
+        "define Widget widgets.example.com
+        widgets/shop @shop finalizers=[acme.example/storage]
+        statefulsets/db @shop
+        controls widgets.example.com/shop statefulsets.apps/db @shop
+        disk shop/data-db-0 Delete
+        disk shop/data-db2-0 Delete",
+    );
+    let output = site.run("delete widget/shop --yes");
+    assert!(output.contains("may destroy the data of persistentvolumeclaim/data-db-0;"), "{output}");
+}
+
+#[test]
 fn replica_that_is_back_with_another_disk_is_named() {
     let site = Site::new("disk shop/data-0 Retain\ndisk shop/data-1 Retain\ndisk shop/data-2 Retain");
     let release = |claim: &str, time: &str| {

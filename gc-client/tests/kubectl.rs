@@ -38,8 +38,10 @@ fn failing(count: usize, failure: impl Fn() -> Reply + Send + Sync + 'static) ->
 fn x9_reads_are_retried_as_by_kubectl() {
     let again = "Retry-After: 0\r\n";
     let cases = [(429, again, 10, 11), (500, again, 1, 2), (504, again, 1, 2), (429, again, 11, 11)];
-    let never = [(429, "", 1, 1), (500, "", 1, 1), (403, again, 1, 1)];
-    for (code, header, failures, requests) in cases.into_iter().chain(never) {
+    // kubectl would give up on these at once.
+    let twice = [(429, "", 2, 3), (500, "", 2, 3), (503, "", 3, 3)];
+    let never = [(403, again, 1, 1), (504, "", 1, 1)];
+    for (code, header, failures, requests) in cases.into_iter().chain(twice).chain(never) {
         let reads: [fn(&Client) -> bool; 3] = [
             |it| names(it).is_ok(),
             |it| server_version(it).is_ok(),

@@ -1,44 +1,22 @@
 //! The connection to an API server, and the resources that it serves.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use gc_api::{Kinds, ObjectExt, Reference, ServedBy, Target};
+use gc_api::{Kinds, Reference, ServedBy, Target};
 use gc_client::{ApiResource, Client, Discovery, Error, Options};
-use gc_graph::group_of;
-use serde_json::Value;
 
 use super::connection::Connection;
 use super::gaps::{Fault, Gap, Gaps};
-use super::objects::CLUSTER_LIST_FROM;
-use super::parallel::map_in_parallel;
-use super::read::{Door, Read};
 use super::types::Types;
 use crate::output::failure::Failure;
 use crate::output::progress::Indicator;
 
-/// The result of reading one object. A failed request does not show that the object is absent.
-pub(crate) enum Lookup {
-    Found(Value),
-    Absent,
-    Unknown,
-}
-
-impl Lookup {
-    /// A failed read counts, for callers that have to assume the worst.
-    pub(crate) fn may_be_terminating(&self) -> bool {
-        match self {
-            Lookup::Found(object) => object.is_terminating(),
-            Lookup::Absent => false,
-            Lookup::Unknown => true,
-        }
-    }
-}
-
 /// An API server, with the user's permissions. It keeps no objects.
 pub(crate) struct Cluster {
-    pub(super) door: Door,
+    /// Only `read.rs` uses it.
+    pub(super) client: Client,
     pub(crate) discovery: Discovery,
     pub(crate) kinds: Kinds,
     pub(crate) types: Types,
@@ -74,7 +52,7 @@ impl Cluster {
             types,
             server: connection.describe(&config),
             clock_skew_s: client.clock_skew_s(),
-            door: Door::new(client),
+            client,
             is_namespace_given: connection.namespace.is_some(),
             is_all_namespaces: connection.all_namespaces,
             progress,
@@ -126,55 +104,6 @@ impl Cluster {
             .resources
             .iter()
             .find(|it| it.preferred && it.group == group && it.resource == resource)
-    }
-
-    /// Reads a full object, and records a failed request.
-    pub(crate) fn look_up(&self, group: &str, resource: &str, namespace: &str, name: &str) -> Lookup {
-        let Some(resource) = self.built_in(group, resource) else {
-            let is_unavailable = self.note_unavailable(|version| group_of(version) == group);
-            return if is_unavailable { Lookup::Unknown } else { Lookup::Absent };
-        };
-        match self.find(resource, namespace, name).optional() {
-            Some(found) => found.map_or(Lookup::Absent, Lookup::Found),
-            None => Lookup::Unknown,
-        }
-    }
-
-    /// The whole objects of a resource in some namespaces. There are none if the server lacks the resource.
-    pub(crate) fn list_in(
-        &self,
-        group: &str,
-        resource: &str,
-        namespaces: &BTreeSet<String>,
-    ) -> Read<'_, Vec<Value>> {
-        self.ask(&resource, |_| {
-            let Some(resource) = self.built_in(group, resource) else { return Ok(Vec::new()) };
-            let mut objects = Vec::new();
-            if namespaces.len() >= CLUSTER_LIST_FROM {
-                let keep = |object: Value| {
-                    objects.extend(Some(object).filter(|it| namespaces.contains(it.namespace())))
-                };
-                match self.list_each(resource, "", keep).needed() {
-                    Err(Error::Status(status)) if status.code == 403 => {}
-                    Ok(()) if self.gaps.has_unparsed_in(namespaces) => {}
-                    listed => return listed.map(|()| objects),
-                }
-            }
-            let lists =
-                map_in_parallel(namespaces.iter().collect(), |it| self.list_whole(resource, it).needed());
-            Ok(lists.into_iter().collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect())
-        })
-    }
-
-    /// The whole PersistentVolumes that are wanted.
-    pub(crate) fn list_volumes(&self, is_wanted: impl Fn(&Value) -> bool) -> Read<'_, Vec<Value>> {
-        self.ask(&"persistentvolumes", |_| {
-            let mut volumes = Vec::new();
-            if let Some(resource) = self.built_in("", "persistentvolumes") {
-                self.list_each(resource, "", |it| volumes.extend(Some(it).filter(&is_wanted))).needed()?;
-            }
-            Ok(volumes)
-        })
     }
 
     /// The API server's time in seconds since the Unix epoch.

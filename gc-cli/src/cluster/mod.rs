@@ -7,6 +7,7 @@ pub(crate) mod daemon;
 mod gaps;
 pub(crate) mod holds;
 pub(crate) mod leases;
+mod lookup;
 pub(crate) mod objects;
 pub(crate) mod owners;
 mod parallel;
@@ -21,8 +22,9 @@ pub(crate) mod types;
 pub(crate) mod users;
 mod view;
 
-pub(crate) use self::api::{Cluster, Lookup};
+pub(crate) use self::api::Cluster;
 pub(crate) use self::gaps::{Fault, Gap, is_metrics};
+pub(crate) use self::lookup::Lookup;
 pub(crate) use self::parallel::{REQUESTS_MAX, SharedReads, both, map_in_parallel};
 pub(crate) use self::read::Read;
 pub(crate) use self::view::{ClusterView, Outline, WholeRead};

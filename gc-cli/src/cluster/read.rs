@@ -20,15 +20,6 @@ use super::gaps::{Gap, Gaps};
 const JSON: &str = "application/json";
 const METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json";
 
-/// Keeps the client from the other files.
-pub(super) struct Door(Client);
-
-impl Door {
-    pub(super) fn new(client: Client) -> Door {
-        Door(client)
-    }
-}
-
 /// The result of a read.
 #[must_use]
 pub(crate) struct Read<'c, T> {
@@ -63,7 +54,7 @@ impl<T> Read<'_, T> {
 impl Cluster {
     /// The client, for the [`Sender`](crate::driver::Sender) and for the crates that read by themselves.
     pub(crate) fn lend_client(&self) -> &Client {
-        &self.door.0
+        &self.client
     }
 
     /// A read that takes other requests than those below, such as an access review.
@@ -72,7 +63,7 @@ impl Cluster {
         what: &dyn Display,
         send: impl FnOnce(&Client) -> Result<T, Error>,
     ) -> Read<'_, T> {
-        Read { gaps: &self.gaps, what: what.to_string(), result: send(&self.door.0) }
+        Read { gaps: &self.gaps, what: what.to_string(), result: send(&self.client) }
     }
 
     /// A whole object that has to exist.
@@ -226,7 +217,7 @@ impl Cluster {
     }
 
     fn document(&self, path: &str, accept: &str) -> Result<Value, Error> {
-        serde_json::from_slice(&self.door.0.send_ok(&Request::get(path, accept))?.body)
+        serde_json::from_slice(&self.client.send_ok(&Request::get(path, accept))?.body)
             .map_err(|cause| Error::Decode { request: format!("GET {path}"), cause: cause.to_string() })
     }
 
@@ -240,7 +231,7 @@ impl Cluster {
             resource.path(namespace, ""),
             limit.as_secs() + 1
         );
-        if let Ok(events) = self.door.0.open_watch(&path, METADATA, limit) {
+        if let Ok(events) = self.client.open_watch(&path, METADATA, limit) {
             let events = BufReader::new(events).lines().map_while(Result::ok);
             let is_deletion =
                 |line: String| serde_json::from_str(&line).is_ok_and(|it: Value| it["type"] == "DELETED");

@@ -71,9 +71,8 @@ impl Sender {
 
     /// Returns the stored object.
     pub(crate) fn create(&self, target: &Target, object: &Value) -> Result<Value, Error> {
-        let (url, body) =
-            (self.url(&target.resource.path(&target.namespace, ""), FIELD_MANAGER), object.to_string());
-        self.send(Request::json(Method::POST, &url, body.as_bytes()))
+        let url = self.url(&target.resource.path(&target.namespace, ""), FIELD_MANAGER);
+        self.send(Request::json(Method::POST, &url, encode_as_go(object).as_bytes()))
     }
 
     /// Sends a merge patch, which has its preconditions in `metadata`. Returns the stored object.
@@ -143,6 +142,13 @@ impl Sender {
             }
         }
     }
+}
+
+/// The API server stores the `data` of a ControllerRevision as it was sent. With other escapes than its own, each later
+/// patch counts as a change of that immutable field, and the controller, which cannot adopt it, makes no pod.
+fn encode_as_go(object: &Value) -> String {
+    let escape = |text: String, it: char| text.replace(it, &format!("\\u{:04x}", u32::from(it)));
+    ['&', '<', '>', '\u{2028}', '\u{2029}'].into_iter().fold(object.to_string(), escape)
 }
 
 fn path_of(target: &Target) -> String {

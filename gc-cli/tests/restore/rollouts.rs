@@ -168,6 +168,40 @@ fn x10_upgrade_by_a_sync_is_named() {
 }
 
 #[test]
+fn x10_upgrade_between_two_steps_is_named() {
+    let strategy = json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 0}});
+    let lab = lab("", with_strategy(strategy.clone()), dependents(&[15, 16]));
+    lab.says(RESTORE, 1, "timed out");
+    observe(&lab);
+    lab.says(RESTORE, 1, "timed out");
+    patch(&lab, SET, &json!({"spec": {"updateStrategy": strategy}}));
+    observe(&lab);
+    patch(&lab, &format!("{SET}/status"), &json!({"status": {"updatedReplicas": 1}}));
+    lab.says(RESTORE, 2, "with all pods on the latest revision");
+}
+
+/// As after `kubectl delete all`.
+#[test]
+fn x10_pods_that_never_started_show_no_revision() {
+    let pending = |tags: &[u32]| {
+        let mut objects = dependents(tags);
+        objects[2..].iter_mut().for_each(|pod| pod["status"] = json!({"phase": "Pending"}));
+        objects
+    };
+    let mut canary = set();
+    canary["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}}]);
+    lab("", canary, pending(&[15, 16])).says(RESTORE, 1, "restore -f DIR statefulset.apps/db -n shop");
+
+    let mut daemons = with_strategy(json!({"type": "OnDelete"}));
+    daemons["kind"] = "DaemonSet".into();
+    daemons["status"] =
+        json!({"currentNumberScheduled": 1, "updatedNumberScheduled": 1, "observedGeneration": 2});
+    let mut members = pending(&[16]);
+    members.iter_mut().for_each(|it| it["metadata"]["ownerReferences"][0]["kind"] = "DaemonSet".into());
+    lab("", daemons, members).says(RESTORE, 2, "new pods start on the latest revision");
+}
+
+#[test]
 fn x10_history_returns_if_the_user_may() {
     let mut set = set();
     set["status"] = json!({"currentRevision": "db-16", "updateRevision": "db-16"});

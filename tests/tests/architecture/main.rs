@@ -68,6 +68,8 @@ fn cli_reads_through_one_module() {
     };
     // The second talks to gc-daemon.
     assert_eq!(files_with("Client::new("), ["cluster/api.rs", "cluster/daemon.rs"]);
+    assert_eq!(files_with("cluster.client"), [""; 0]);
+    assert_eq!(files_with("self.client."), ["cluster/read.rs"]);
     // These pass the client to the `Writer`, or to a crate that reports its own failures.
     let borrowers = [
         "cluster/port_forward.rs",

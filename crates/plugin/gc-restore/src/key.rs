@@ -26,6 +26,19 @@ pub(crate) const SNAPSHOT: Kind<'_> = ("snapshot.storage.k8s.io", "VolumeSnapsho
 pub(crate) const SNAPSHOT_CONTENT: Kind<'_> = ("snapshot.storage.k8s.io", "VolumeSnapshotContent");
 pub(crate) const STATEFUL_SET: Kind<'_> = ("apps", "StatefulSet");
 pub(crate) const VOLUME: Kind<'_> = ("", "PersistentVolume");
+pub(crate) const CRON_JOB: Kind<'_> = ("batch", "CronJob");
+pub(crate) const REPLICATION_CONTROLLER: Kind<'_> = ("", "ReplicationController");
+
+/// Whether the built-in controller of `owner` creates objects of the kind `dependent`, and adopts those that it finds.
+pub(crate) fn is_made_by(dependent: Kind<'_>, owner: Kind<'_>) -> bool {
+    matches!(
+        (dependent, owner),
+        (POD, REPLICA_SET | STATEFUL_SET | DAEMON_SET | REPLICATION_CONTROLLER)
+            | (REPLICA_SET, DEPLOYMENT)
+            | (REVISION, STATEFUL_SET | DAEMON_SET)
+            | (JOB, CRON_JOB)
+    )
+}
 
 /// Names an object, in any version of its API. `Display` shows it as kubectl does, without the namespace.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

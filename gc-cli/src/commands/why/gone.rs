@@ -164,7 +164,11 @@ impl<'a> Gone<'a> {
             return;
         }
         // The object itself is missing, even if a sync has made the first of its deletion again.
-        let command = past.undo_command(&disks).unwrap_or_else(|| print::undo_command(past.record));
+        // A pod that has a controller is never restored.
+        let is_restored =
+            !past.record.is_core("Pod") || past.record.object().is_none_or(|pod| pod.controller().is_none());
+        let own_command = is_restored.then(|| print::undo_command(past.record));
+        let Some(command) = past.undo_command(&disks).or(own_command) else { return };
         let deadline = if past.first_restorable().trashed_s.is_some() {
             "it expires"
         } else {

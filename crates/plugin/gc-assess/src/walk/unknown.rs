@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::stateful_set::stateful_set_of;
 use gc_api::{ObjectExt, claims_of, is_built_in};
 use gc_claims::VolumeClaim;
 use gc_graph::{Node, group_of};
@@ -41,6 +42,8 @@ impl<'a> Walk<'a> {
                 continue;
             }
             let pods = self.pods_by_claim(namespace);
+            let mut sets = Vec::from_iter(graph.nodes_of_kind("apps/v1", "StatefulSet"));
+            sets.retain(|set| set.namespace() == namespace && going.contains(&set.uid()));
             for claim in claims {
                 let Some(read) = self.read(Question::Object(claim.uid())) else { continue };
                 let may_have = |resource: &Node<'_>| {
@@ -50,7 +53,9 @@ impl<'a> Walk<'a> {
                     VolumeClaim::new(object)
                         .may_belong_to(resource.name(), pods, |it| going.contains(&it.graph_uid()))
                 };
-                if near.iter().any(may_have) {
+                // A StatefulSet that was scaled down has no pod to show its claims.
+                let is_of_set = sets.iter().any(|set| is_named_after(claim.name(), set.name()));
+                if is_of_set || near.iter().any(may_have) {
                     self.visit_doubtful_claim(claim, "an unknown finalizer may delete the claim");
                 }
             }
@@ -71,4 +76,10 @@ impl<'a> Walk<'a> {
         }
         Some(pods)
     }
+}
+
+/// Whether the claim has the name that this StatefulSet would give it.
+fn is_named_after(claim: &str, set: &str) -> bool {
+    let ordinal = claim.rsplit('-').next().unwrap_or_default();
+    stateful_set_of(claim, &format!("{set}-{ordinal}")).is_some()
 }

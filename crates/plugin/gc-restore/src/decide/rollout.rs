@@ -106,6 +106,7 @@ pub(super) fn was_upgraded(view: &View<'_>, item: &Item, live: &Value) -> bool {
     was_in_rollout
         && has_outdated_pods(&item.object)
         && !is_same(&item.object, live)
+        && contains(&live["spec"]["template"], &item.object["spec"]["template"])
         && !has_outdated_pods(live)
         && (is_new || is_observed(live))
 }
@@ -129,14 +130,13 @@ pub(super) fn resume<'a>(view: &View<'_>, item: &Item, live: &Value) -> Option<D
     let mut spec = live["spec"].clone();
     let mut later = Value::Null;
     let holding = holding_strategy(view, item, live);
+    let is_held = !has_first_template && contains(&spec["updateStrategy"], &holding);
+    // A sync between two steps can have started the latest revision.
+    decision.findings.extend((!is_held && was_upgraded(view, item, live)).then_some(ObjectFinding::Upgraded));
     if has_first_template {
         if !has_saved_template(view, item, live, &saved) {
             return Some(Decision::failed(Failure::TemplateChanged(item.key.clone())));
         }
-        // A sync has given it the saved template before the controller saw the first one.
-        let has_only_latest =
-            contains(&spec["template"], &saved["spec"]["template"]) && was_upgraded(view, item, live);
-        decision.findings.extend(has_only_latest.then_some(ObjectFinding::Upgraded));
         spec = saved["spec"].clone();
         // Fewer replicas could delete claims.
         if replicas(live) > replicas(&saved) {
@@ -146,7 +146,7 @@ pub(super) fn resume<'a>(view: &View<'_>, item: &Item, live: &Value) -> Option<D
             later = json!({"updateStrategy": spec["updateStrategy"]}).to_string().into();
             set(&mut spec, &["updateStrategy"], holding);
         }
-    } else if contains(&spec["updateStrategy"], &holding) {
+    } else if is_held {
         // A strategy that somebody else has set stays, and the review names it.
         set(&mut spec, &["updateStrategy"], saved["spec"]["updateStrategy"].clone());
         if !are_old_pods_ready(view, item, live, &saved) {

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::key::{
     API_SERVICE, CLAIM, DEPLOYMENT, ENDPOINTS, JOB, Key, POD, REPLICA_SET, REVISION, SECRET, SNAPSHOT,
-    SNAPSHOT_CONTENT, VOLUME, is_custom,
+    SNAPSHOT_CONTENT, VOLUME, is_custom, is_made_by,
 };
 use crate::live::cluster::{Live, Seen};
 use crate::live::endpoints;
@@ -22,7 +22,6 @@ use crate::saved::archive::{Archive, Item};
 use crate::saved::body::{GUARDED_VOLUME, is_plain_default_account, token_account};
 use crate::saved::claims::{content_of, wanted_snapshot};
 use crate::saved::completed_runs::final_phase;
-use crate::saved::order::is_made_by;
 
 /// The API group of VolumeGroupSnapshots.
 const GROUP_SNAPSHOTS: &str = "groupsnapshot.storage.k8s.io";

@@ -6,8 +6,8 @@ use gc_api::json::{items, text};
 use gc_assess::pruning_finalizer;
 
 use crate::key::{
-    ACCOUNT, API_SERVICE, CLAIM, DAEMON_SET, DEFINITION, DEPLOYMENT, JOB, Key, Kind, NAMESPACE, POD,
-    REPLICA_SET, REVISION, SECRET, SERVICE, STATEFUL_SET, VOLUME, is_custom,
+    ACCOUNT, API_SERVICE, CLAIM, CRON_JOB, DAEMON_SET, DEFINITION, DEPLOYMENT, JOB, Key, NAMESPACE, POD,
+    REPLICA_SET, REPLICATION_CONTROLLER, SECRET, SERVICE, STATEFUL_SET, VOLUME, is_custom, is_made_by,
 };
 use crate::saved::applications::{self, Applications};
 use crate::saved::archive::{Archive, Item};
@@ -15,8 +15,6 @@ use crate::saved::body::token_account;
 use crate::saved::claims::{self, claims_of};
 use crate::saved::rollouts::Rollouts;
 
-const CRON_JOB: Kind<'_> = ("batch", "CronJob");
-const REPLICATION_CONTROLLER: Kind<'_> = ("", "ReplicationController");
 const ADMISSION: &str = "admissionregistration.k8s.io";
 
 /// Of the objects that can be written, those of the first stage go first.
@@ -56,17 +54,6 @@ pub(crate) fn stage(item: &Item) -> Stage {
         _ if is_custom(&item.key) => Stage::CustomResources,
         _ => Stage::Configuration,
     }
-}
-
-/// Whether the built-in controller of `owner` creates objects of the kind `dependent`, and adopts those that it finds.
-pub(crate) fn is_made_by(dependent: Kind<'_>, owner: Kind<'_>) -> bool {
-    matches!(
-        (dependent, owner),
-        (POD, REPLICA_SET | STATEFUL_SET | DAEMON_SET | REPLICATION_CONTROLLER)
-            | (REPLICA_SET, DEPLOYMENT)
-            | (REVISION, STATEFUL_SET | DAEMON_SET)
-            | (JOB, CRON_JOB)
-    )
 }
 
 /// Whether a dependent must exist before its owner. Otherwise the owner's controller would make another one, with a new

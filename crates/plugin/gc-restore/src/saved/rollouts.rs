@@ -8,10 +8,9 @@ use gc_api::json::Json;
 use gc_undo::has_never_started;
 use serde_json::Value;
 
-use crate::key::{DAEMON_SET, DEPLOYMENT, Key, POD, REVISION, STATEFUL_SET};
+use crate::key::{DAEMON_SET, DEPLOYMENT, Key, POD, REVISION, STATEFUL_SET, is_made_by};
 use crate::object::remove;
 use crate::saved::archive::{Archive, Item};
-use crate::saved::order::is_made_by;
 
 const HASH: &str = "controller-revision-hash";
 /// The pods of a larger StatefulSet are not looked at, so its revisions are unknown.
@@ -121,26 +120,28 @@ fn of_stateful_set(set: &Item, members: &[&Item]) -> Option<Rollout> {
     let old = revisions.iter().take_while(|revision| first.is_some() && **revision == first).count();
     let is_rest_latest = revisions[old..].iter().all(|revision| *revision == Some(latest));
     let old = i64::try_from(old).unwrap_or(i64::MAX);
-    if !is_rest_latest || replicas > REPLICAS_MAX {
+    // Pods that never started can be the replacements of those that were deleted before their StatefulSet. Below a
+    // partition they have the earlier revision, also if the later one has used their disks.
+    let may_be_downgraded = !has_run && !object.items("spec.volumeClaimTemplates").is_empty();
+    if !is_rest_latest || may_be_downgraded || replicas > REPLICAS_MAX {
         return Some(Rollout::Inexact);
     }
-    let Some(first) = first else {
-        // Pods that never started can be the replacements of those that were deleted before their StatefulSet.
-        return (!has_run).then_some(Rollout::Inexact);
-    };
+    let Some(first) = first else { return (!has_run).then_some(Rollout::Inexact) };
     let revision = members.iter().find(|member| member.key.kind() == REVISION && member.key.name == first);
     let can_be_made = old >= partition(object).min(replicas);
     Some(by_template(revision.copied(), old).filter(|_| can_be_made).unwrap_or(Rollout::Inexact))
 }
 
 fn of_daemon_set(set: &Value, members: &[&Item]) -> Option<Rollout> {
-    if !has_outdated_pods(set) {
-        return None;
-    }
     let revisions = members.iter().filter(|member| member.key.kind() == REVISION);
+    let pods = members.iter().filter(|member| member.key.kind() == POD).map(|pod| &pod.object);
+    if !has_outdated_pods(set) {
+        // The status can count the replacements of pods that were deleted before their DaemonSet.
+        let has_only_new_pods = pods.clone().next().is_some() && pods.clone().all(has_never_started);
+        return (has_only_new_pods && revisions.count() > 1).then_some(Rollout::Inexact);
+    }
     let latest = revisions.clone().max_by_key(|revision| revision.object.number("revision"));
     let latest = latest.and_then(|revision| revision.object.label(HASH));
-    let pods = members.iter().filter(|member| member.key.kind() == POD).map(|pod| &pod.object);
     let (updated, outdated): (Vec<&Value>, Vec<&Value>) = pods.partition(|pod| pod.label(HASH) == latest);
     let hash = outdated.first().and_then(|pod| pod.label(HASH));
     // All nodes begin with one template, and none that has worked with the latest may go back.

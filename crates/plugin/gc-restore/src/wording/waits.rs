@@ -53,8 +53,8 @@ pub(super) fn wait(wait: &Wait, options: &Options) -> Remark {
         ),
         Wait::OldPods { workload, patch } => Remark::note(
             Reason::PodNotReady,
-            "gets its saved update strategy when its old pods are ready; this patch does not wait, and can move the \
-             others to the latest revision",
+            "gets its saved update strategy when its old pods are ready, so run the restore again then; this patch \
+             does not wait, and can move them to the latest revision",
         )
         .with_command(Command::kubectl("patch").object(&workload.reference()).merge_patch(patch), options),
         Wait::Refused(error) => Remark::note(Reason::Refused, &error.message),

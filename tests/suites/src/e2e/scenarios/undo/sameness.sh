@@ -8,7 +8,8 @@ apiVersion: apps/v1
 kind: $1
 metadata: {name: ${1,,}}
 spec: {$2, selector: {matchLabels: {app: ${1,,}}}, template: {metadata: {labels: {app: ${1,,}}},
-  spec: {nodeSelector: {case: $ns}, tolerations: [{operator: Exists}], containers: [{name: app, image: "app:15"}]}}}
+  spec: {nodeSelector: {case: $ns}, tolerations: [{operator: Exists}],
+  containers: [{name: app, image: "app:15", command: [sh, -c, "a && b < 'é' > \\u2028"]}]}}}
 END
 }
 
@@ -155,7 +156,8 @@ finished_rollouts() {
     k delete "${all[@]}"
     soon has_no controllerrevisions,replicasets
     gc 0 undo "${all[@]}" --yes
-    for one in "${all[@]}"; do rolls_back "$one"; done
+    # A controller that cannot adopt its revisions writes no status.
+    for one in "${all[@]}"; do soon has "$one" .status.observedGeneration 1; rolls_back "$one"; done
 }
 
 leader_in_endpoints() {
