@@ -158,8 +158,7 @@ tenant() {
     k create role secrets --resource secrets --verb get,list,watch,create,patch,delete
     k create rolebinding secrets --role secrets --user tenant
     soon k delete secret key --as tenant
-    # The Secret can have owned objects of the other kinds.
-    gc 2 undo secret/key --yes --as tenant; said "Objects may be missing, because you may not list"
+    gc 0 undo secret/key --yes --as tenant; said "Not included, because you may not list them"
     has_password key
 }
 
