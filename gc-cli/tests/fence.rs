@@ -348,6 +348,14 @@ fn unknown_finalizer_may_delete_the_claims_of_a_stopped_set() {
 }
 
 #[test]
+fn preview_fails_if_claims_are_hidden() {
+    let site = Site::new("disk shop/data Delete\nforbidden persistentvolumeclaims");
+    let output = site.run("preview delete ns/shop");
+    assert!(output.contains("the volumes show that it destroys the data of"), "{output}");
+    assert!(output.ends_with("exit status 1\n"), "{output}");
+}
+
+#[test]
 fn replica_that_is_back_with_another_disk_is_named() {
     let site = Site::new("disk shop/data-0 Retain\ndisk shop/data-1 Retain\ndisk shop/data-2 Retain");
     let release = |claim: &str, time: &str| {

@@ -145,8 +145,7 @@ impl View<'_> {
     /// Returns the status. Its messages can mention any object, so they are withheld from a client without access to
     /// `/status`. Such a client still gets the counts.
     fn status(&self) -> Value {
-        let mut holds = HoldFilter::default();
-        holds.namespace = self.namespace;
+        let holds = HoldFilter { namespace: self.namespace, ..HoldFilter::default() };
         let mut status = json!(Status::filtered(&self.pages.sources, self.pages.lease.as_ref(), &holds));
         if status["notReady"] == ""
             && let Some(client) = &self.pages.client

@@ -44,12 +44,19 @@ spec:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: "shop:reader", labels: {app: web}}
-rules: [{apiGroups: [""], resources: [configmaps], verbs: [get, list, delete]}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: reader}
+rules:
+  - {apiGroups: [""], resources: [configmaps], verbs: [get, list, delete]}
+  # A preview fails if it cannot see the disks.
+  - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata: {name: reader, namespace: shop}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "shop:reader"}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: reader}
 subjects: [{kind: User, name: reader}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

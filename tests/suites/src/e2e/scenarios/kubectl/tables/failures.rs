@@ -42,7 +42,7 @@ pub const ROWS: &[Row] = &[
         .typed("cm,secrets --all")
         .outcomes(Exits(1, "injected fault"), Exits(1, "injected fault"))
         .by_anyone(),
-    row("permission for one kind only").user("token: $READER").by("reader"),
+    row("permission for two kinds only").user("token: $READER").by("reader"),
     row("no permission").user("token: $NOBODY").refused("forbidden", "forbidden").by("nobody"),
     row("no permission for the list of a selector")
         .user("token: $READER")
