@@ -55,7 +55,7 @@ impl Cluster {
             let mut objects = Vec::new();
             if namespaces.len() >= CLUSTER_LIST_FROM {
                 let keep = |object: Value| {
-                    objects.extend(Some(object).filter(|it| namespaces.contains(it.namespace())))
+                    objects.extend(Some(object).filter(|it| namespaces.contains(it.namespace())));
                 };
                 match self.list_each(resource, "", keep).needed() {
                     Err(Error::Status(status)) if status.code == 403 => {}

@@ -145,9 +145,11 @@ fn deleted_names(
 ) -> Option<BTreeSet<String>> {
     let sources = Sources::find(cluster, connection, None).ok()?;
     sources.server.skip_clock();
-    let mut selection = Selection::default();
-    selection.types = vec![Wanted::new(resource, "")];
-    selection.namespace = namespace.into();
+    let selection = Selection {
+        types: vec![Wanted::new(resource, "")],
+        namespace: namespace.into(),
+        ..Selection::default()
+    };
     let mut history = History::new(selection, cluster.now_s());
     past::complete(&mut history, &sources, cluster, &Style::default());
     let deleted = history.found.records.values().filter(|record| history.selection.selects(record));

@@ -172,12 +172,13 @@ fn describe(cluster: &ClusterView, targets: &[Uid]) -> Holders {
         group
     };
     let broken = cluster.gaps.unlisted().into_iter().filter(|(_, fault)| *fault != Fault::NotFound);
-    let mut holders = Holders::default();
-    holders.terminating = targets.len();
-    holders.groups = cluster.inventory.causes_by_api_group(targets).iter().map(group).collect();
-    holders.forbidden = cluster.gaps.forbidden().iter().cloned().collect();
-    holders.broken = broken.map(|(name, fault)| (name, fault.to_string())).collect();
-    holders.is_complete = cluster.gaps.all().iter().all(|gap| matches!(gap, Gap::Unadvised(..)));
-    holders.last_gone_seconds = cluster.remaining.last_gone_seconds;
-    holders
+
+    Holders {
+        terminating: targets.len(),
+        groups: cluster.inventory.causes_by_api_group(targets).iter().map(group).collect(),
+        forbidden: cluster.gaps.forbidden().iter().cloned().collect(),
+        broken: broken.map(|(name, fault)| (name, fault.to_string())).collect(),
+        is_complete: cluster.gaps.all().iter().all(|gap| matches!(gap, Gap::Unadvised(..))),
+        last_gone_seconds: cluster.remaining.last_gone_seconds,
+    }
 }

@@ -109,8 +109,10 @@ impl Appraiser {
     /// The objects of a missing namespace. The question about their data uses the same lists.
     pub(super) fn leftovers(&mut self, cluster: &mut ClusterView, namespace: &str) -> Leftovers {
         holders::forget_report(cluster);
-        let mut leftovers = Leftovers::default();
-        leftovers.unlisted = self.candidates.list_namespace(cluster, namespace).into_iter().collect();
+        let mut leftovers = Leftovers {
+            unlisted: self.candidates.list_namespace(cluster, namespace).into_iter().collect(),
+            ..Leftovers::default()
+        };
         let nodes = cluster.inventory.graph().nodes();
         let left = nodes.filter(|node| !node.is_virtual() && node.namespace() == namespace);
         leftovers.objects = left.map(object_id).collect();
@@ -243,7 +245,7 @@ impl Appraiser {
             loss.keep = match remedy {
                 Remedy::Retain => Volume::RETAIN_PATCH,
                 Remedy::Patch(patch) => patch,
-                _ => "",
+                Remedy::None => "",
             }
             .into();
             if class == Class::Volume {

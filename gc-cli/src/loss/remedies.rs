@@ -101,7 +101,7 @@ fn patch_of(remedy: Remedy) -> Option<&'static str> {
     match remedy {
         Remedy::Retain => Some(Volume::RETAIN_PATCH),
         Remedy::Patch(patch) => Some(patch),
-        _ => None,
+        Remedy::None => None,
     }
 }
 

@@ -96,8 +96,8 @@ pub(crate) fn of_list(deletions: &Deletions) -> BTreeMap<&str, JournalClues> {
         deletions.causes.iter().map(|cause| (&*cause.object.uid, &cause.object)).collect();
     let mut by_uid = BTreeMap::new();
     for object in &deletions.objects {
-        let mut clues = JournalClues::default();
-        clues.is_expired = object.reason == ReasonName::Expired;
+        let mut clues =
+            JournalClues { is_expired: object.reason == ReasonName::Expired, ..JournalClues::default() };
         if let Some(root) = roots.get(&*object.cause) {
             let namespace = if root.was_observed { &root.namespace } else { &object.namespace };
             let id = ObjectId::new(&root.api_version, &root.kind, namespace, &root.name, &root.uid);

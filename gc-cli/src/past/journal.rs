@@ -70,8 +70,10 @@ pub(crate) fn entries(deletions: &Deletions) -> Vec<Noted> {
     let causes = deletions.causes.iter().map(|cause| &cause.object).filter(|root| root.was_observed);
     let to_entry = |object: &DeletedObject| {
         let metadata = json!({"namespace": object.namespace, "name": object.name, "uid": object.uid});
-        let mut entry = Noted::default();
-        entry.object = json!({"apiVersion": object.api_version, "kind": object.kind, "metadata": metadata});
+        let mut entry = Noted {
+            object: json!({"apiVersion": object.api_version, "kind": object.kind, "metadata": metadata}),
+            ..Noted::default()
+        };
         entry.cause.clone_from(&object.cause);
         entry.time_s = object.time.as_second();
         entry.is_exact = !object.was_seen_late;

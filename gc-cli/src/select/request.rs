@@ -18,8 +18,7 @@ pub(crate) struct Request {
 impl Request {
     /// The deletion of objects that the user has selected.
     pub(crate) fn new(targets: Vec<Uid>, cascade: Propagation) -> Request {
-        let mut options = Options::default();
-        options.selected = targets.iter().cloned().collect();
+        let options = Options { selected: targets.iter().cloned().collect(), ..Options::default() };
         Request { targets, cascade, options, at_risk: Vec::new() }
     }
 }

@@ -205,8 +205,7 @@ fn x1b_repeated_delete_keeps_terminating_object_listed() {
         world.journal.answered(second, &Reply::Conflict);
         run(&mut world, terminating);
 
-        let mut query = DeletionQuery::default();
-        query.objects_max = 10;
+        let query = DeletionQuery { objects_max: 10, ..DeletionQuery::default() };
         let mut deletions = world.journal.deleted(&query, &|_, _| true);
         world.journal.mark_terminating(&mut deletions);
         let listed: Vec<_> =

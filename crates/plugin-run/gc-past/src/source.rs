@@ -35,7 +35,7 @@ impl Source for Past {
                 let undefined = self.undefined(roots, &answer.found);
                 answer.found.gaps.extend(undefined);
             }
-            _ => {}
+            Query::Coverage(_) => {}
         }
         answer.oldest_version = Some(self.oldest());
         answer

@@ -80,9 +80,8 @@ fn arguments_select_by_namespace_volume_or_claim() {
         ("", None, Some(claim("data")), true),
         ("", None, Some(claim("other")), false),
     ] {
-        let mut scope = Scope::default();
-        scope.namespace = namespace.into();
-        scope.default_namespace = "shop".into();
+        let mut scope =
+            Scope { namespace: namespace.into(), default_namespace: "shop".into(), ..Scope::default() };
         scope.volumes.extend(volume.map(String::from));
         scope.saved.extend(saved);
         assert_eq!(scope.disks(&facts()).len(), usize::from(is_selected), "{scope:?}");

@@ -11,8 +11,7 @@ fn claims_get_their_owner_well_after_the_status() {
     let claim = |name| json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name, "ownerReferences": [owner]}});
     let database = json!({"apiVersion": "example.com/v1", "kind": "Database", "metadata": {"name": "db"}, "status": {"primary": "a"}});
     let operator = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "operator"}});
-    let mut options = Options::default();
-    options.choose_status = true;
+    let options = Options { choose_status: true, ..Options::default() };
     let mut restore =
         Restore::new(vec![claim("a"), claim("b"), database, operator], (&resources(), &[]), options);
     let mut cluster = Cluster::default();

@@ -47,10 +47,12 @@ impl Source for Memory {
 fn select(kind: &str, namespace: &str, name: &str) -> Selection {
     let resource =
         ApiResource { namespaced: !namespace.is_empty(), ..ApiResource::new("", "v1", kind, kind) };
-    let mut selection = Selection::default();
-    selection.types = vec![Wanted::new(&resource, name)];
-    selection.namespace = namespace.into();
-    selection
+
+    Selection {
+        types: vec![Wanted::new(&resource, name)],
+        namespace: namespace.into(),
+        ..Selection::default()
+    }
 }
 
 fn uids(objects: &[Value]) -> String {
@@ -214,8 +216,7 @@ fn earlier_helm_records_come_only_with_the_latest() {
         object["metadata"]["labels"] = json!({"owner": "helm", "name": "web", "status": status});
         record.set_object(&object);
     }
-    let mut selection = Selection::default();
-    selection.release = Some("web".into());
+    let selection = Selection { release: Some("web".into()), ..Selection::default() };
     let saved = next(&mut Undo::new(selection, false, NOW_S), &server, None);
     assert_eq!(saved, "save sh.helm.release.v1.web.v2@5 sh.helm.release.v1.web.v3@5");
 }

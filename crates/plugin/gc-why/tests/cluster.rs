@@ -196,8 +196,10 @@ impl Cluster {
                 // All pods block a foreground deletion, and the first one that of the Widget `a`.
                 let pods = all("pods", "shop").iter().map(ObjectId::of).collect();
                 let reason = Reason::NotDeleted("foregroundDeletion".into());
-                let mut holders = Holders::default();
-                holders.groups = vec![Group::new(reason, pods, vec![id("Widget shop/a")])];
+                let mut holders = Holders {
+                    groups: vec![Group::new(reason, pods, vec![id("Widget shop/a")])],
+                    ..Holders::default()
+                };
                 for pod in all("pods", "shop") {
                     let owner = pod["metadata"]["ownerReferences"][0]["name"].as_str().unwrap();
                     holders.groups[0]
@@ -207,8 +209,7 @@ impl Cluster {
                 Answer::Holders(holders)
             }
             Question::Owners(_) => {
-                let mut owners = Owners::default();
-                owners.is_garbage = self.is_garbage;
+                let owners = Owners { is_garbage: self.is_garbage, ..Owners::default() };
                 Answer::Owners(owners)
             }
             _ => Answer::Dependents(Vec::new()),

@@ -101,9 +101,11 @@ impl Flags {
     }
 
     fn selection(&self, cluster: &Cluster, word: &str, name: &str) -> Selection {
-        let mut selection = Selection::default();
-        selection.namespace = cluster.searched_namespace().into();
-        selection.since_s = Some(self.since.time_s(cluster.now_s()));
+        let mut selection = Selection {
+            namespace: cluster.searched_namespace().into(),
+            since_s: Some(self.since.time_s(cluster.now_s())),
+            ..Selection::default()
+        };
         if !word.is_empty() {
             selection.types = past::wanted(cluster, word, name).unwrap_or_default();
         }

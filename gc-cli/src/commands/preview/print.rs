@@ -205,7 +205,9 @@ impl<'a> Description<'a> {
             Reason::Conversion => {
                 (format!("{provider}, for conversions"), "they cannot be read or deleted in other versions")
             }
-            _ => (format!("{provider}, their API server"), "they cannot be read or deleted"),
+            Reason::AggregatedApi => {
+                (format!("{provider}, their API server"), "they cannot be read or deleted")
+            }
         };
         let title = if *is_circular { "Stranded in any order" } else { "Stranded" };
         out.paragraph(&format!("{title}: {}", self.names(objects)));
@@ -232,7 +234,7 @@ impl<'a> Description<'a> {
             let what = match stage.kind {
                 StageKind::Clients => "objects that need a controller",
                 StageKind::Registrations => "webhooks and API services",
-                _ => "the rest",
+                StageKind::Rest => "the rest",
             };
             row([&number.to_string(), what, &stage.awaited.len().to_string(), &self.summary(&stage.awaited)])
         }));

@@ -36,8 +36,7 @@ pub(super) fn read(
     let journal = journal::read(cluster, daemon, &PERIOD_S.to_string(), &[]);
     let noted = journal.as_ref().ok();
     let sources = Sources::find(cluster, connection, None)?;
-    let mut selection = Selection::default();
-    selection.since_s = Some(cluster.now_s() - PERIOD_S);
+    let selection = Selection { since_s: Some(cluster.now_s() - PERIOD_S), ..Selection::default() };
     let mut history = past::search(cluster, &sources, selection, style);
     history.add_forgotten(std::mem::take(earlier));
     history.add_journal(noted.map(journal::entries).unwrap_or_default());

@@ -121,8 +121,10 @@ impl Flags {
     }
 
     pub(super) fn selection(&self, cluster: &Cluster, out: &mut Report<'_>) -> Result<Selection, Failure> {
-        let mut selection = Selection::default();
-        selection.since_s = self.since.as_ref().map(|since| since.time_s(cluster.now_s()));
+        let mut selection = Selection {
+            since_s: self.since.as_ref().map(|since| since.time_s(cluster.now_s())),
+            ..Selection::default()
+        };
         let words = without_command(&self.words);
         if self.has_manifests() {
             if let Some(word) = words.first() {

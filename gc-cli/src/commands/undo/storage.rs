@@ -51,8 +51,7 @@ fn undo_command(volumes: &[Volume<'_>]) -> Command {
 
 /// What cannot be listed is a gap. The steps after the search read the volumes again.
 pub(super) fn read(cluster: &Cluster, volumes: Vec<Value>, selection: &Selection) -> LiveStorage {
-    let mut storage = LiveStorage::default();
-    storage.volumes = volumes;
+    let mut storage = LiveStorage { volumes, ..LiveStorage::default() };
     if !storage.volumes.is_empty() {
         storage.claims = list_metadata(cluster, "", "persistentvolumeclaims", namespace_of(selection));
         storage.namespaces = list_metadata(cluster, "", "namespaces", "");

@@ -37,11 +37,13 @@ impl Listing {
 
     pub(super) fn holders(&self, id: &ObjectId) -> Answer {
         let causes = self.inventory.causes_by_api_group(&[Uid::new(&id.uid)]);
-        let mut holders = Holders::default();
-        holders.terminating = 1;
-        holders.groups = causes.iter().map(|found| group(&self.inventory, found)).collect();
-        holders.forbidden = self.forbidden.iter().cloned().collect();
-        holders.broken = self.broken.clone();
+        let holders = Holders {
+            terminating: 1,
+            groups: causes.iter().map(|found| group(&self.inventory, found)).collect(),
+            forbidden: self.forbidden.iter().cloned().collect(),
+            broken: self.broken.clone(),
+            ..Holders::default()
+        };
         Answer::Holders(holders)
     }
 

@@ -40,9 +40,11 @@ pub(super) fn scope(cluster: &Cluster, flags: &Flags) -> Result<Scope, Failure> 
 }
 
 pub(super) fn facts(cluster: &Cluster, scope: &Scope) -> Result<(Facts, Advice), Error> {
-    let mut facts = Facts::default();
-    facts.volumes = cluster.list_volumes(|_| true).needed()?;
-    facts.snapshots = safe_point::list(cluster, "volumesnapshots", &scope.namespace).needed()?;
+    let mut facts = Facts {
+        volumes: cluster.list_volumes(|_| true).needed()?,
+        snapshots: safe_point::list(cluster, "volumesnapshots", &scope.namespace).needed()?,
+        ..Facts::default()
+    };
     facts.snapshots.extend(safe_point::list(cluster, "volumesnapshotcontents", "").needed()?);
     let disks = scope.disks(&facts);
     read_claims(cluster, &mut facts, &Vec::from_iter(&disks))?;
