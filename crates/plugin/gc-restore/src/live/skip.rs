@@ -158,14 +158,16 @@ fn is_recreated(archive: &Archive, live: &Live, item: &Item, options: &Options) 
 fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) -> Option<Skip> {
     let Item { key, object, .. } = item;
     let account = token_account(item).filter(|it| archive.find(it).is_none());
-    let is_asked_for = archive.named.contains(key) || options.asked_for.contains(object.uid());
     if is_record(live, key) {
         Some(Skip::Record)
     } else if key.kind() == VOLUME && item.is_from_snapshot() {
         Some(Skip::VolumeNotNeeded)
     } else if is_automatic(archive, live, item) {
         Some(Skip::MadeByController { is_chosen: false })
-    } else if archive.finished.contains(key) && !options.include_finished && !is_asked_for {
+    } else if archive.finished.contains(key)
+        && !options.include_finished
+        && !is_asked_for(archive, item, options)
+    {
         Some(match final_phase(item) {
             Some(phase) => Skip::FinalPhase { order: key.clone(), phase: phase.into() },
             None => Skip::Finished { kind: key.kind.clone() },
@@ -274,4 +276,12 @@ fn is_result_of(archive: &Archive, item: &Item, owner: &Key) -> bool {
     is_custom(owner)
         && archive.finished.contains(owner)
         && matches!(item.key.kind(), CLAIM | SECRET | ("", "ConfigMap"))
+}
+
+/// Whether the user has named this finished object, and only such objects. Somebody who repeats the names of an accident
+/// wants the database back, and not its old Restore, which would overwrite it.
+fn is_asked_for(archive: &Archive, item: &Item, options: &Options) -> bool {
+    let is_named =
+        |it: &&Item| archive.named.contains(&it.key) || options.asked_for.contains(it.object.uid());
+    is_named(&item) && archive.items.iter().filter(is_named).all(|it| archive.finished.contains(&it.key))
 }

@@ -13,6 +13,7 @@ finished_order() {
     k patch restore/old --subresource status --type merge -p 'status: {conditions: [{type: Complete, status: "True"}]}'
     k delete database/db restore/old pvc/data --ignore-not-found
     gc 0 undo database/db restore/old --yes
+    gc 0 undo database/db restore/old --yes
     gone restore/old || seq 10 > "../disks/$(volume old)/rows"
     has_rows
 }
