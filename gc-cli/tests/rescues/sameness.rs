@@ -105,8 +105,15 @@ impl World {
     }
 
     fn judge_images(&mut self, server: &ApiServer, when: &str) {
-        let (found, expected) = (images(server), &self.deleted.images);
-        if found != *expected {
+        let mut found = images(server);
+        let mut expected = self.deleted.images.clone();
+        // The controller gives a new Deployment all its replicas before the old ReplicaSet is back.
+        if self.setup.rollouts.is_some_and(|rollouts| rollouts.web == Rollout::Stalled) {
+            for images in [&mut found, &mut expected] {
+                images.dedup_by(|next, image| next == image && image == "web:broken");
+            }
+        }
+        if found != expected {
             self.check
                 .violations
                 .push(format!("OtherImages: {when}, {found:?} run in place of {expected:?}"));

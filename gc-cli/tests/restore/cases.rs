@@ -70,7 +70,7 @@ fn owners_come_first_and_references_get_new_uids() {
 }
 
 #[test]
-fn controlled_objects_come_before_their_controller() {
+fn pods_precede_and_revisions_follow_their_controller() {
     check(&expect![[r#"
         deploy/web @shop
         rs/web-1 @shop owners=[deploy/web*]
@@ -91,10 +91,9 @@ fn controlled_objects_come_before_their_controller() {
         writes
         > Post /api/v1/namespaces
         > Post /api/v1/pods
-        > Post /apis/apps/v1/replicasets
         > Post /apis/apps/v1/deployments
+        > Post /apis/apps/v1/replicasets
         > Patch /api/v1/pods/web-1-x
-        > Patch /apis/apps/v1/replicasets/web-1
         show
         > po/web-1-x @shop owners=[rs/web-1*]
         > deploy/web @shop

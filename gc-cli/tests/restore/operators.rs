@@ -277,16 +277,35 @@ fn x10_final_phase_is_enough_without_workload() {
 }
 
 #[test]
-fn x10_finished_object_returns_if_named() {
+fn x10_named_finished_object_needs_the_flag() {
     let saved = [order("a", &json!({"state": "Succeeded"})), owned_by("a", "v1", "Secret", &json!({}))];
     let lab = lab("", &saved);
     let has_owner = || lab.object("secrets", "shop", "a")["metadata"]["ownerReferences"].is_array();
     lab.says(RESTORE, 0, "--include-finished");
-    lab.says("restore -f DIR widget/a --yes", 0, "runs again");
+    let command = "restore -f DIR widget.example.com/a -n shop --include-finished";
+    lab.says("restore -f DIR widget/a --yes", 2, command);
+    assert!(!lab.has("widgets.example.com", "a"));
+    lab.says(&format!("{command} --yes"), 0, "runs again");
     assert!(has_owner());
     lab.then("delete widgets.example.com/a @shop");
-    lab.says("undo widget/a --yes", 0, "Created 2 objects");
-    assert!(has_owner());
+    lab.says("undo widget/a --yes", 2, "widget.example.com/a -n shop --include-finished");
+    assert!(!lab.has("widgets.example.com", "a"));
+}
+
+#[test]
+fn x10_plan_says_that_a_revoked_token_returns() {
+    for (is_same_account, said) in [(true, "can make its old token valid again"), (false, "gets a new token")]
+    {
+        let lab = Lab::new("ns/shop\nsa/ci @shop");
+        let account = lab.object("serviceaccounts", "shop", "ci");
+        let uid = if is_same_account { account["metadata"]["uid"].clone() } else { "earlier".into() };
+        let annotations =
+            json!({"kubernetes.io/service-account.name": "ci", "kubernetes.io/service-account.uid": uid});
+        let metadata = json!({"name": "token", "namespace": "shop", "annotations": annotations});
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token", "metadata": metadata});
+        lab.write("saved.json", secret.to_string());
+        lab.says("restore -f DIR --dry-run", 0, said);
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Rollouts that cannot come back as they were. The simulation of rescues and the scenario `undo` have the others.
+//! The writes for a workload that was in a rollout. The scenario `generated_rollouts` has the real controllers.
 
 use gc_tests::sim::Timestamp;
 use serde_json::{Value, json};
@@ -30,7 +30,23 @@ fn with_strategy(strategy: Value) -> Value {
     set
 }
 
-/// Both revisions, and a pod with each of these tags.
+fn with_claims(mut set: Value) -> Value {
+    set["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}}]);
+    set
+}
+
+fn rolling() -> Value {
+    with_strategy(json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 0}}))
+}
+
+/// `db-0` is ready on db:15, and `db-1` has this phase on db:16.
+fn stalled(phase: &str) -> Vec<Value> {
+    let mut objects = dependents(&[15, 16]);
+    objects[3]["status"] = json!({"phase": phase});
+    objects
+}
+
+/// Both revisions, and a ready pod with each of these tags.
 fn dependents(tags: &[u32]) -> Vec<Value> {
     let owners = json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "uid": "s", "controller": true}]);
     let metadata = |name: usize, tag: u32| {
@@ -44,7 +60,10 @@ fn dependents(tags: &[u32]) -> Vec<Value> {
         objects.push(json!({"apiVersion": "apps/v1", "kind": "ControllerRevision", "metadata": metadata, "data": data, "revision": tag}));
     }
     for (ordinal, tag) in tags.iter().enumerate() {
-        objects.push(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata(ordinal, *tag)}));
+        let status = json!({"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]});
+        objects.push(
+            json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata(ordinal, *tag), "status": status}),
+        );
     }
     objects
 }
@@ -59,7 +78,7 @@ fn lab(world: &str, set: Value, dependents: Vec<Value>) -> Lab {
 /// Does what the controller does to the status.
 fn observe(lab: &Lab) {
     let generation = lab.object("statefulsets.apps", "shop", "db")["metadata"]["generation"].clone();
-    let status = json!({"observedGeneration": generation, "replicas": 1});
+    let status = json!({"observedGeneration": generation});
     patch(lab, &format!("{SET}/status"), &json!({ "status": status }));
 }
 
@@ -73,53 +92,104 @@ fn spec(lab: &Lab) -> Value {
 }
 
 #[test]
-fn x10_canary_returns_in_two_steps_without_pods() {
-    let lab = lab("failing 403 */shop/pods", set(), dependents(&[15, 16]));
-    lab.says(RESTORE, 1, "waits for its controller");
-    assert_eq!([&spec(&lab)["template"], &spec(&lab)["replicas"]], [&template("db:15"), &json!(1)]);
+fn x10_canary_returns_in_two_writes_without_pods() {
+    let lab = lab("", set(), dependents(&[15, 16]));
+    lab.says(RESTORE, 1, "until its controller has acted");
+    let strategy = &set()["spec"]["updateStrategy"];
+    assert_eq!(spec(&lab), json!({"replicas": 0, "template": template("db:15"), "updateStrategy": strategy}));
     observe(&lab);
-    lab.says(RESTORE, 0, "updated 1");
+    lab.says(RESTORE, 0, "pdated 1");
     assert_eq!(spec(&lab), set()["spec"]);
     assert!(lab.has("controllerrevisions.apps", "db-15") && !lab.has("pods", "db-0"));
 }
 
 #[test]
-fn x10_stalled_set_is_held_until_ready() {
-    let set = with_strategy(json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 0}}));
-    let lab = lab("", set.clone(), dependents(&[15, 16]));
-    lab.says(RESTORE, 1, "timed out");
-    observe(&lab);
-    lab.says(RESTORE, 1, "timed out");
-    observe(&lab);
-    lab.says(RESTORE, 1, r#""spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}"#);
-    assert_eq!(spec(&lab)["updateStrategy"]["rollingUpdate"]["partition"], 1);
-    lab.then("pod/db-0 @shop");
-    let ready = json!({"status": {"conditions": [{"type": "Ready", "status": "True"}]}});
-    patch(&lab, "/api/v1/namespaces/shop/pods/db-0/status", &ready);
-    lab.says(RESTORE, 0, "updated 1");
+fn x10_canary_deletes_no_pod_that_has_survived() {
+    let lab = lab("pod/db-1 @shop", with_claims(set()), dependents(&[15, 16]));
+    lab.says(RESTORE, 1, "held back");
+    assert!(!lab.has("statefulsets.apps", "db"), "with 0 replicas, it would delete db-1");
+}
+
+#[test]
+fn x10_canary_waits_for_the_garbage_collector() {
+    let lab = lab("pod/db-1 @shop owners=[sts/db#s]", with_claims(set()), dependents(&[15, 16]));
+    lab.says(RESTORE, 1, "waits until the garbage collector has deleted the old pod/db-1");
+    assert!(!lab.has("statefulsets.apps", "db"));
+}
+
+#[test]
+fn x10_stalled_set_is_rolled_back_in_one_write() {
+    for (set, phase) in [(rolling(), "Running"), (with_claims(rolling()), "Pending")] {
+        let lab = lab("", set.clone(), stalled(phase));
+        lab.says(RESTORE, 2, "as after kubectl rollout undo");
+        let mut expected = set["spec"].clone();
+        expected["template"] = template("db:15");
+        assert_eq!(spec(&lab), expected);
+        assert!(lab.has("controllerrevisions.apps", "db-16"), "the broken revision is in the history");
+
+        let output = lab.run(RESTORE);
+        assert!(output.contains("as after kubectl rollout undo") && !output.contains("differs"), "{output}");
+    }
+}
+
+#[test]
+fn x10_set_is_held_back_after_its_new_image_ran() {
+    let lab = lab("", with_claims(rolling()), stalled("Running"));
+    lab.says(RESTORE, 1, "held back");
+    assert!(!lab.has("statefulsets.apps", "db"));
+}
+
+#[test]
+fn x10_set_is_not_rolled_back_to_a_broken_image() {
+    let mut objects = stalled("Pending");
+    objects[2]["status"] = json!({"phase": "Running"});
+    let lab = lab("", rolling(), objects);
+    lab.says(RESTORE, 2, "new pods start on the latest revision");
+    assert_eq!(spec(&lab), rolling()["spec"]);
+}
+
+/// As after `kubectl delete all`, while the pods stop.
+#[test]
+fn x10_counts_alone_prove_no_rollout() {
+    let mut set = with_claims(rolling());
+    set["status"] = json!({"currentRevision": "db-16", "updateRevision": "db-16", "replicas": 2, "observedGeneration": 1});
+    let lab = lab("pvc/data-db-0 @shop\npvc/data-db-1 @shop", set.clone(), Vec::new());
+    lab.says(RESTORE, 0, "Created 1");
     assert_eq!(spec(&lab), set["spec"]);
 }
 
-/// The release 37c2e349 has created the pods first, and then the StatefulSet with all its replicas.
+fn mark(fields: &Value) -> Value {
+    json!({"kubectl-gc/restore-rollout": fields.to_string()})
+}
+
+/// The release ce5c7920 has left these two states, with a strategy of its own.
 #[test]
-fn x10_rescue_with_created_pods_still_finishes() {
-    let pods = "pod/db-0 @shop\npod/db-1 @shop";
-    let postponed = json!({"template": template("db:16"), "updateStrategy": set()["spec"]["updateStrategy"]});
-    let metadata =
-        json!({"name": "db", "annotations": {"kubectl-gc/restore-rollout": postponed.to_string()}});
-    let first = json!({"replicas": 2, "template": template("db:15"), "updateStrategy": {"type": "OnDelete"}});
-    let created = format!(
-        "post /apis/apps/v1/namespaces/shop/statefulsets {}",
-        json!({"metadata": metadata, "spec": first})
-    );
-    for world in [pods.to_owned(), format!("{pods}\n{created}")] {
-        let lab = lab(&world, set(), dependents(&[15, 16]));
-        lab.says(RESTORE, 1, "waits for its controller");
-        assert_eq!(spec(&lab), first, "fewer replicas would delete db-1");
+fn x10_live_workload_with_a_mark_gets_its_saved_spec() {
+    let saved = rolling()["spec"].clone();
+    let first = json!({"replicas": 1, "template": template("db:15"), "updateStrategy": {"type": "OnDelete"}});
+    let second = set()["spec"].clone();
+    for (live, postponed) in
+        [(first, saved.clone()), (second, json!({"updateStrategy": saved["updateStrategy"]}))]
+    {
+        let object = json!({"metadata": {"name": "db", "annotations": mark(&postponed)}, "spec": live});
+        let world = format!("post /apis/apps/v1/namespaces/shop/statefulsets {object}");
+        let lab = lab(&world, rolling(), stalled("Pending"));
         observe(&lab);
-        lab.says(RESTORE, 0, "updated 1");
-        assert_eq!(spec(&lab), set()["spec"]);
+        lab.says(RESTORE, 2, "latest revision");
+        assert_eq!(spec(&lab), saved);
+        assert!(!lab.object("statefulsets.apps", "shop", "db").to_string().contains("restore-rollout"));
     }
+}
+
+#[test]
+fn x10_mark_in_a_saved_file_is_dropped() {
+    let mut set = rolling();
+    set["status"] = Value::Null;
+    set["metadata"]["annotations"] = mark(&json!({"template": template("db:14")}));
+    let lab = lab("", set.clone(), Vec::new());
+    lab.says(RESTORE, 0, "Created 1");
+    assert_eq!(spec(&lab), set["spec"]);
+    assert!(!lab.object("statefulsets.apps", "shop", "db").to_string().contains("restore-rollout"));
 }
 
 #[test]
@@ -168,15 +238,11 @@ fn x10_upgrade_by_a_sync_is_named() {
 }
 
 #[test]
-fn x10_upgrade_between_two_steps_is_named() {
-    let strategy = json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 0}});
-    let lab = lab("", with_strategy(strategy.clone()), dependents(&[15, 16]));
+fn x10_upgrade_between_two_writes_is_named() {
+    let lab = lab("", set(), dependents(&[15, 16]));
     lab.says(RESTORE, 1, "timed out");
+    patch(&lab, SET, &json!({"spec": set()["spec"]}));
     observe(&lab);
-    lab.says(RESTORE, 1, "timed out");
-    patch(&lab, SET, &json!({"spec": {"updateStrategy": strategy}}));
-    observe(&lab);
-    patch(&lab, &format!("{SET}/status"), &json!({"status": {"updatedReplicas": 1}}));
     lab.says(RESTORE, 2, "with all pods on the latest revision");
 }
 
@@ -230,4 +296,80 @@ fn x10_paused_deployment_gets_its_replica_set_back() {
         lab.says(RESTORE, 0, if is_restored { "Created 1" } else { "Nothing to do" });
         assert_eq!(lab.has("replicasets.apps", "web-15"), is_restored);
     }
+}
+
+const WEB: &str = "/apis/apps/v1/namespaces/shop/deployments/web";
+
+/// A Deployment on web:16, whose ReplicaSets for web:14, web:15 and web:16 have these replicas. Only web:15 is ready.
+fn deployment(mut spec: Value, replicas: [u32; 3]) -> (Value, Vec<Value>) {
+    let volumes = spec.as_object_mut().unwrap().remove("volumes");
+    let template = |tag: u32| {
+        let mut template = template(&format!("web:{tag}"));
+        if let Some(volumes) = &volumes {
+            template["spec"]["volumes"] = volumes.clone();
+        }
+        template
+    };
+    spec["template"] = template(16);
+    let metadata = json!({"name": "web", "namespace": "shop", "uid": "w"});
+    let owners = json!([{"apiVersion": "apps/v1", "kind": "Deployment", "name": "web", "uid": "w", "controller": true}]);
+    let sets = (14..).zip(replicas).map(|(tag, replicas)| {
+        let annotations = json!({"deployment.kubernetes.io/revision": tag.to_string()});
+        json!({
+            "apiVersion": "apps/v1", "kind": "ReplicaSet",
+            "metadata": {"name": format!("web-{tag}"), "namespace": "shop", "ownerReferences": owners, "annotations": annotations},
+            "spec": {"replicas": replicas, "template": template(tag)},
+            "status": {"readyReplicas": if tag == 15 { replicas } else { 0 }},
+        })
+    });
+    let sets = sets.collect();
+    (json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec}), sets)
+}
+
+fn replica_set(lab: &Lab, name: &str) -> Value {
+    lab.object("replicasets.apps", "shop", name)
+}
+
+#[test]
+fn x10_revisions_follow_their_owner_the_largest_first() {
+    let (web, sets) = deployment(json!({"paused": true}), [0, 1, 3]);
+    let lab = lab("", web, sets);
+    lab.says(RESTORE, 0, "Created 4");
+    let owner = lab.object("deployments.apps", "shop", "web")["metadata"]["uid"].clone();
+    let mut versions = Vec::new();
+    for name in ["web-16", "web-15", "web-14"] {
+        let metadata = &replica_set(&lab, name)["metadata"];
+        assert_eq!(metadata["ownerReferences"][0]["uid"], owner);
+        versions.push(metadata["resourceVersion"].as_str().unwrap().parse::<u64>().unwrap());
+    }
+    assert!(versions.is_sorted(), "{versions:?}");
+}
+
+#[test]
+fn x10_refused_deployment_leaves_no_replica_set() {
+    let (web, sets) = deployment(json!({}), [0, 3, 1]);
+    let lab = lab("failing 403 */shop/deployments", web, sets);
+    lab.says(RESTORE, 1, "cannot restore");
+    assert!(lab.front.with(|server| server.objects("replicasets.apps")).is_empty());
+}
+
+#[test]
+fn x10_old_pods_do_not_join_a_ready_deployment() {
+    let (web, sets) = deployment(json!({"replicas": 3}), [0, 3, 1]);
+    let applied = json!({"metadata": {"name": "web"}, "spec": web["spec"]});
+    let lab = lab(&format!("post /apis/apps/v1/namespaces/shop/deployments {applied}"), web, sets);
+    patch(&lab, &format!("{WEB}/status"), &json!({"status": {"readyReplicas": 3}}));
+    lab.says(RESTORE, 0, "Created 3");
+    assert_eq!(replica_set(&lab, "web-15")["spec"]["replicas"], 0);
+}
+
+#[test]
+fn x10_stalled_deployment_keeps_its_new_image_off_the_pvc() {
+    let volumes = json!([{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]);
+    let (web, sets) = deployment(json!({"volumes": volumes}), [0, 1, 1]);
+    let lab = lab("pvc/data @shop", web, sets);
+    lab.says(RESTORE, 2, "as after kubectl rollout undo");
+    let containers = &lab.object("deployments.apps", "shop", "web")["spec"]["template"]["spec"]["containers"];
+    assert_eq!(containers[0]["image"], "web:15");
+    assert_eq!(replica_set(&lab, "web-16")["spec"]["replicas"], 0);
 }

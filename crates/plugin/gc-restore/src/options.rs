@@ -33,8 +33,8 @@ pub struct Options {
     /// The objects at these positions are named one by one. A controller among them starts even if it then finishes a
     /// deletion.
     pub named: BTreeSet<usize>,
-    /// The UIDs of the objects that the user has named for `undo`. They come back even if they had finished.
-    pub asked_for: BTreeSet<String>,
+    /// The UIDs of the objects that the user has named for `undo`. One that had finished gets a warning.
+    pub named_uids: BTreeSet<String>,
     /// A time at which no saved object was deleted yet, in seconds since the Unix epoch. 0 if that is unknown.
     pub intact_at_s: i64,
     /// The start of a command of the plugin in a remark.
@@ -61,7 +61,7 @@ impl Default for Options {
             exported: BTreeSet::new(),
             selected: None,
             named: BTreeSet::new(),
-            asked_for: BTreeSet::new(),
+            named_uids: BTreeSet::new(),
             intact_at_s: 0,
             program: "kubectl gc".into(),
             cluster_flags: String::new(),

@@ -164,7 +164,7 @@ fn advise(
         // `advise_restart` has given the command, in its place among the steps.
         has_step |= entries.iter().any(applications::is_missing_storage) && !plan.unmounting.is_empty();
         let mut remarks = entries.iter().filter(|it| it.action == Action::Fail).flat_map(|it| &it.remarks);
-        has_step |= remarks.any(|it| matches!(it.kind, Reason::RevisionsMissing | Reason::PodNotReady));
+        has_step |= remarks.any(|it| it.kind == Reason::RevisionsMissing);
         let failure = Failure::new(format!("cannot restore {}", print::count(failed)));
         out.fail(match plan.source {
             _ if mixed::awaits_only_snapshots(&plan.restore, entries) => failure.awaiting_choice(),

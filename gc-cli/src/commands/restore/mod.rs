@@ -192,8 +192,8 @@ pub(crate) struct Found<'a> {
     /// The paths of the custom resources that were empty. A restore does not list them a third time.
     pub(crate) unused: BTreeSet<String>,
     pub(crate) unmounting: &'a Unmounting,
-    /// See [`Options::asked_for`].
-    pub(crate) asked_for: BTreeSet<String>,
+    /// See [`Options::named_uids`].
+    pub(crate) named_uids: BTreeSet<String>,
     /// See [`Options::intact_at_s`].
     pub(crate) intact_at_s: i64,
 }
@@ -201,7 +201,7 @@ pub(crate) struct Found<'a> {
 /// Like [`run`], for the objects that `undo` has just saved.
 pub(crate) fn run_saved(
     cluster: &mut ClusterView,
-    Found { mut objects, saved, unused, unmounting, asked_for, intact_at_s }: Found<'_>,
+    Found { mut objects, saved, unused, unmounting, named_uids, intact_at_s }: Found<'_>,
     settings: &Settings,
     offers: &mut RetainOffers<'_>,
     driver: Driver<'_>,
@@ -209,7 +209,7 @@ pub(crate) fn run_saved(
 ) -> Result<Ending, Failure> {
     objects.iter_mut().for_each(gc_restore::file::fill_in_managed_fields);
     let mut options = settings.options(cluster, out.style);
-    options.asked_for = asked_for;
+    options.named_uids = named_uids;
     options.intact_at_s = intact_at_s;
     let arguments = Arguments::of_undo(saved, settings);
     let plan = |cluster: &ClusterView| {

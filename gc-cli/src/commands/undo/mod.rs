@@ -309,7 +309,7 @@ impl Session<'_, '_> {
             saved,
             unused,
             unmounting: &self.unmounting,
-            asked_for: named.map(|member| member.uid.clone()).collect(),
+            named_uids: named.map(|member| member.uid.clone()).collect(),
             intact_at_s: self.undo.roots().map(|root| history.period(root).earliest_s).min().unwrap_or(0),
         };
         let driver = self.driver.reborrow();

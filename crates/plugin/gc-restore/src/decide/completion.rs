@@ -13,7 +13,7 @@ use crate::decide::{Action, Decision, History, Next, handover, moved_on, rollout
 use crate::disks::binding::{detached, rebinds};
 use crate::disks::findings::{DiskFinding, PolicyFinding};
 use crate::disks::policy;
-use crate::key::Key;
+use crate::key::{Key, STATEFUL_SET};
 use crate::live::claim_state::{LastStep, last_step};
 use crate::live::doomed::is_stale;
 use crate::live::endpoints;
@@ -29,7 +29,8 @@ use crate::saved::progress_mark;
 const STATUS_WRITES_MAX: u32 = 4;
 
 /// Decides for an object that exists. It gets only what a restore has left undone, and new UIDs in its references.
-pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &History) -> Decision<'a> {
+pub(super) fn decide<'a>(view: &View<'a>, index: usize, live: &Value, history: &History) -> Decision<'a> {
+    let item = &view.archive.items[index];
     let mut decision = Decision::new(Action::Update);
     // This comes first, because the other steps can wait for the application, which waits for the disk.
     if view.awaits_reservation(&item.key) {
@@ -80,6 +81,12 @@ pub(super) fn decide<'a>(view: &View<'a>, item: &Item, live: &Value, history: &H
     }
     if view.live.is_settling(&item.key) {
         decision.wait = Some(Wait::StatusSettling.into());
+    }
+    // The controller of a StatefulSet does not watch its revisions. The patch of the field managers comes after them,
+    // and makes it number them for `kubectl rollout undo`.
+    if item.key.kind() == STATEFUL_SET && managers(&item.object, live).is_some() {
+        let revisions = view.order.rollouts.revisions_of(index).iter();
+        decision.needs.extend(revisions.filter(|revision| !view.is_settled(**revision)));
     }
     let is_complete = decision.needs.is_empty() && decision.wait.is_none();
     if wanted != live.owners() {

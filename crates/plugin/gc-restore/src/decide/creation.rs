@@ -7,7 +7,6 @@ use serde_json::Value;
 
 use crate::decide::field_managers::unowned_fields;
 use crate::decide::findings::{Failure, Finding, ObjectFinding, Wait};
-use crate::decide::rollout::Start;
 use crate::decide::status::{self, Status};
 use crate::decide::write::Method;
 use crate::decide::{
@@ -40,14 +39,11 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
     if let Some(next) = retain_again(view, item) {
         return Decision { next: Some(next), ..Decision::because(Action::Create, DiskFinding::Imported) };
     }
-    let mut decision = Decision::new(Action::Create);
-    decision.findings.extend(effects_of_creation(view.archive, item));
-    if matches!(rollout::start(view, index), Start::Upgraded) {
-        if !rollout::may_be_upgraded(view, item) {
-            return Decision::failed(Failure::WouldUpgrade(item.key.clone()));
-        }
-        decision.findings.push(ObjectFinding::RevisionsMissing);
+    let mut decision = rollout::decide_creation(view, index);
+    if decision.action == Action::Fail {
+        return decision;
     }
+    decision.findings.extend(effects_of_creation(view, item));
     decision.findings.extend(successor);
     let is_served = view.live.resource(item.key.kind(), item.api_version()).is_some();
     let wait = match seen {
@@ -67,7 +63,7 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
         }
     };
     let wait = wait.or_else(|| wait_for_finalizer(view, item)).or_else(|| wait_for_other_claims(view, item));
-    decision.wait = wait.map(Finding::from);
+    decision.wait = wait.map(Finding::from).or(decision.wait);
     decision.needs.extend(view.order.needs[index].iter().filter(|it| !view.is_settled(**it)));
     // The safe point needs bound claims.
     if let Some(claims) = view.order.receivers.get(&item.key) {
@@ -85,7 +81,6 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, seen: Seen<'_>, history:
     for (reference, key) in item.references() {
         match handover::owner(view, item, reference, key) {
             Owner::Ready(reference) => add_reference(&mut creation.references, reference),
-            Owner::Saved(_) if view.adoptees.contains(&index) => {}
             Owner::Saved(_) if view.order.is_early[index] => creation.is_unfinished = true,
             Owner::Saved(owner) => decision.needs.push(owner),
             Owner::Undecided(finding) => decision.wait = decision.wait.or(Some(finding.into())),
@@ -238,7 +233,7 @@ fn replace_embedded(
 }
 
 /// How the new object differs from the one that was deleted.
-fn effects_of_creation(archive: &Archive, item: &Item) -> Vec<ObjectFinding> {
+fn effects_of_creation(view: &View<'_>, item: &Item) -> Vec<ObjectFinding> {
     let mut effects = Vec::new();
     if item.object.is_terminating() {
         effects.push(ObjectFinding::WasTerminating);
@@ -246,11 +241,11 @@ fn effects_of_creation(archive: &Archive, item: &Item) -> Vec<ObjectFinding> {
     if item.is_implied {
         effects.push(ObjectFinding::BareNamespace);
     }
-    if body::token_account(item).is_some() {
-        effects.push(ObjectFinding::NewToken);
+    if let Some(account) = body::token_account(item) {
+        effects.push(token_effect(view, item, &account));
     }
     let has_started = item.key.kind() == JOB && !item.object["status"]["startTime"].is_null();
-    if has_started || archive.finished.contains(&item.key) {
+    if has_started || view.archive.finished.contains(&item.key) {
         effects.push(ObjectFinding::RunsAgain);
     }
     if let Some(note) = item.object.annotation(FROM_SNAPSHOT).filter(|note| !note.is_empty()) {
@@ -258,6 +253,20 @@ fn effects_of_creation(archive: &Archive, item: &Item) -> Vec<ObjectFinding> {
         effects.push(ObjectFinding::FromSnapshot { note: note.into(), is_confirmed });
     }
     effects
+}
+
+/// A token names only its Secret and the UID of its service account, and an RSA signature has no random part. So the
+/// token controller signs the same token again, unless the account is a new one.
+fn token_effect(view: &View<'_>, secret: &Item, account: &Key) -> ObjectFinding {
+    let has_new_account = match view.live.get(account) {
+        Seen::Present(live) => {
+            let old_uid = secret.object.annotation(body::ACCOUNT_UID);
+            view.is_going(account) || old_uid.is_some_and(|uid| uid != live.uid())
+        }
+        Seen::Absent => true,
+        Seen::Unserved | Seen::Unknown(_) => false,
+    };
+    if has_new_account { ObjectFinding::NewToken } else { ObjectFinding::OldToken }
 }
 
 /// Returns the write that has to come before the creation of a claim.

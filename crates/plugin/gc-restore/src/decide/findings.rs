@@ -190,11 +190,17 @@ pub(crate) enum ObjectFinding {
     WasTerminating,
     BareNamespace,
     NewToken,
+    /// The token that the Secret had is valid again.
+    OldToken,
     RunsAgain,
     /// It was in a rollout, and cannot start on the revisions that it ran.
     RevisionsMissing,
     /// It was in a rollout, and somebody else has started it on the latest revision.
     Upgraded,
+    /// No new pod of its rollout became ready, so it gets its earlier template.
+    RolledBack,
+    /// It gets the rest of its saved spec, whose strategy does not hold its old pods.
+    RolloutResumed,
     /// `note` is the one that `--from-snapshots` has put on the claim.
     FromSnapshot {
         note: String,
@@ -286,13 +292,10 @@ pub(crate) enum Wait {
         service: Key,
     },
     StatusSettling,
-    /// The controller of a workload has yet to act on the last step of its rollout.
+    /// The controller of a workload has yet to act on the earlier template.
     FirstRevision,
-    /// `patch` gives the workload its saved strategy.
-    OldPods {
-        workload: Key,
-        patch: String,
-    },
+    /// The garbage collector has yet to delete this pod of the deleted StatefulSet.
+    OldPod(Key),
     Refused(RequestError),
     Conflict(RequestError),
     /// Patches succeed, and are needed again.

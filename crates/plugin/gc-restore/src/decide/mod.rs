@@ -169,9 +169,10 @@ impl<'a> Decision<'a> {
 
 pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> Decision<'a> {
     let item = &view.archive.items[index];
-    // A workload does without an earlier revision that the server has refused.
+    // A workload does without history that the server has refused.
+    let is_skipped_revision = view.skips[index].is_some() && view.order.rollouts.workload_of(index).is_some();
     if let Some(failure) = &history.failure
-        && view.skips[index] != Some(Skip::EarlierRevision)
+        && !is_skipped_revision
     {
         return Decision::failed(failure.clone());
     }
@@ -185,7 +186,7 @@ pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> De
         return Decision::failed(objection);
     }
     let decision = match view.live.get(&item.key) {
-        Seen::Present(live) if !view.is_going(&item.key) => completion::decide(view, item, live, history),
+        Seen::Present(live) if !view.is_going(&item.key) => completion::decide(view, index, live, history),
         Seen::Unknown(_) if view.is_settled(index) => Decision::new(Action::Keep),
         Seen::Unknown(error) if !error.is_temporary() => Decision::failed(Failure::Unreadable(error.clone())),
         // Creating it again could go on for ever.

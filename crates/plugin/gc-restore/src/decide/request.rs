@@ -5,17 +5,16 @@ use gc_fence::rescue;
 use gc_loss::volume::Volume;
 use serde_json::Value;
 
-use crate::decide::rollout::{self, Start};
 use crate::decide::status::{self, Status};
 use crate::decide::write::{Method, Write};
-use crate::decide::{Creation, Decision, History, Next};
+use crate::decide::{Creation, Decision, History, Next, rollout};
 use crate::key::{Key, VOLUME};
 use crate::live::endpoints;
 use crate::live::kept_volumes::bound_claim;
 use crate::live::view::View;
 use crate::object::{remove, set};
 use crate::saved::archive::Item;
-use crate::saved::{body, bookkeeping, embedded, postponed, progress_mark};
+use crate::saved::{body, bookkeeping, embedded, progress_mark};
 
 /// The request that creates an item.
 pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history: &History) -> Option<Write> {
@@ -23,9 +22,7 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
     view.live.resource(item.key.kind(), item.api_version())?;
     let mut body = body::fresh(&item.key, &item.object);
     embedded::replace(&mut body, &creation.replacements);
-    if let Start::Earlier { template, replicas } = rollout::start(view, index) {
-        body = postponed::first_body(&body, template, replicas);
-    }
+    rollout::adjust_body(view, index, &mut body);
     if endpoints::are_filled(view.archive, view.live, item) {
         endpoints::remove_filled(&mut body);
     }
@@ -65,7 +62,7 @@ pub(crate) fn create(view: &View<'_>, index: usize, creation: &Creation, history
         body,
         item: index,
         status,
-        starts: Some(view.archive.items[view.order.rollouts.started_by(index)].key.clone()),
+        starts: Some(item.key.clone()),
     })
 }
 

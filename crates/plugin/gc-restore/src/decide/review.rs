@@ -16,10 +16,10 @@ use crate::key::{CLAIM, Key, POD, SECRET, SERVICE, is_custom};
 use crate::live::cluster::Seen;
 use crate::live::view::{Owner, View};
 use crate::live::{endpoints, kept_volumes, threat};
-use crate::object::{contains, is_same, remove};
+use crate::object::{contains, is_same, remove, set};
 use crate::saved::archive::Item;
 use crate::saved::claims::volume_of;
-use crate::saved::{body, bookkeeping, embedded, postponed};
+use crate::saved::{body, bookkeeping, embedded};
 
 /// Names the differences, old UIDs and missing configuration of one object, or of the one that is about to be created.
 pub(crate) fn review(view: &View<'_>, item: &Item, decision: &Decision<'_>, history: &History) -> Findings {
@@ -45,8 +45,11 @@ pub(crate) fn review(view: &View<'_>, item: &Item, decision: &Decision<'_>, hist
         (Action::Keep | Action::Update, Some(live)) if !item.is_implied => {
             // An operator makes and relabels its pods as it sees fit.
             let is_operators_pod = item.key.kind() == POD && item.controller().is_some_and(is_custom);
+            // A workload's controller scales and numbers its revisions, and may have created them first.
+            let index = view.archive.find(&item.key);
+            let is_revision = index.is_some_and(|index| view.order.rollouts.workload_of(index).is_some());
             let is_complete = decision.action == Action::Keep || decision.waits_for_binding();
-            if is_complete && !is_operators_pod {
+            if is_complete && !is_operators_pod && !is_revision {
                 findings.extend(differences(view, item, live, decision, history));
             }
             if is_complete && history.done.is_none() && rollout::was_upgraded(view, item, live) {
@@ -93,7 +96,14 @@ fn differences(
     let known = Vec::from_iter(history.findings.iter().chain(decision.findings.iter()));
     let is_loss_known = known.iter().any(|finding| finding.is_lost_volume());
     let has_other_volume = is_loss_known || known.iter().any(|finding| finding.is_detached_volume());
-    let mut saved = postponed::resumed(&item.object);
+    let mut findings = Findings::default();
+    let mut saved = item.object.clone();
+    if let Some(template) = rollout::rolled_back_template(view, item, live) {
+        set(&mut saved, &["spec", "template"], template.clone());
+        if !history.findings.contains(&ObjectFinding::RolledBack.into()) {
+            findings.push(ObjectFinding::RolledBack);
+        }
+    }
     embedded::replace(&mut saved, &history.replacements);
     let mut live_body = live.clone();
     for object in [&mut saved, &mut live_body] {
@@ -125,7 +135,6 @@ fn differences(
         lost.append(&mut amended);
     }
     amended.extend(added_metadata);
-    let mut findings = Findings::default();
     if !is_same(&item.object, live) {
         if lacks_owner(view, item, live) {
             lost.push("metadata.ownerReferences".into());

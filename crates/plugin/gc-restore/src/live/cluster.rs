@@ -97,6 +97,8 @@ pub(crate) struct Live {
     pub(crate) snapshot_errors: BTreeMap<Key, String>,
     /// The objects whose write the server has refused for good.
     pub(crate) refused: BTreeSet<Key>,
+    /// The objects that this run has created.
+    pub(crate) created: BTreeSet<Key>,
     pub(crate) status_writes: BTreeMap<Key, StatusWrite>,
     /// The resources of each kind, the preferred version first.
     resources: ByKind<Vec<Arc<ApiResource>>>,
@@ -119,6 +121,7 @@ impl Live {
             lost_disks: BTreeMap::new(),
             snapshot_errors: BTreeMap::new(),
             refused: BTreeSet::new(),
+            created: BTreeSet::new(),
             status_writes: BTreeMap::new(),
             resources: ByKind::new(),
             unavailable: BTreeMap::new(),

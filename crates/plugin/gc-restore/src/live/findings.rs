@@ -37,6 +37,8 @@ pub(crate) enum Skip {
         order: Key,
         phase: String,
     },
+    /// It has run to its end, and the user has named it.
+    NamedFinished(Key),
     /// Its claim gets its data from a snapshot.
     VolumeNotNeeded,
     /// The user has made the claim again from this snapshot or claim.

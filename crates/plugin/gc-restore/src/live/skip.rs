@@ -164,11 +164,10 @@ fn of_its_own(archive: &Archive, live: &Live, item: &Item, options: &Options) ->
         Some(Skip::VolumeNotNeeded)
     } else if is_automatic(archive, live, item) {
         Some(Skip::MadeByController { is_chosen: false })
-    } else if archive.finished.contains(key)
-        && !options.include_finished
-        && !is_asked_for(archive, item, options)
-    {
+    } else if archive.finished.contains(key) && !options.include_finished {
+        let is_named = archive.named.contains(key) || options.named_uids.contains(object.uid());
         Some(match final_phase(item) {
+            _ if is_named => Skip::NamedFinished(key.clone()),
             Some(phase) => Skip::FinalPhase { order: key.clone(), phase: phase.into() },
             None => Skip::Finished { kind: key.kind.clone() },
         })
@@ -276,12 +275,4 @@ fn is_result_of(archive: &Archive, item: &Item, owner: &Key) -> bool {
     is_custom(owner)
         && archive.finished.contains(owner)
         && matches!(item.key.kind(), CLAIM | SECRET | ("", "ConfigMap"))
-}
-
-/// Whether the user has named this finished object, and only such objects. Somebody who repeats the names of an accident
-/// wants the database back, and not its old Restore, which would overwrite it.
-fn is_asked_for(archive: &Archive, item: &Item, options: &Options) -> bool {
-    let is_named =
-        |it: &&Item| archive.named.contains(&it.key) || options.asked_for.contains(it.object.uid());
-    is_named(&item) && archive.items.iter().filter(is_named).all(|it| archive.finished.contains(&it.key))
 }

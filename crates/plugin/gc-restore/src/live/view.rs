@@ -16,12 +16,12 @@ use crate::live::doomed::endangered;
 use crate::live::findings::{OwnerFinding, Skip};
 use crate::live::kept_volumes::still_terminating;
 use crate::live::skip::skips;
-use crate::object::{is_empty, set};
+use crate::object::{contains, is_empty, is_same, set};
 use crate::options::Options;
 use crate::saved::archive::{Archive, Item};
 use crate::saved::claims::volume_of;
 use crate::saved::order::Order;
-use crate::saved::rollouts::Rollout;
+use crate::saved::rollouts::{Rollout, template_of};
 
 pub(crate) struct View<'a> {
     pub(crate) archive: &'a Archive,
@@ -31,9 +31,6 @@ pub(crate) struct View<'a> {
     pub(crate) skips: Vec<Option<Skip>>,
     /// A saved object that is still being deleted. Its controller may yet delete any claim.
     pub(crate) still_deleting: Option<&'a Key>,
-    /// The revisions that are restored only because their workload is yet to be created. They get no owner from the
-    /// restore, because its controller adopts them.
-    pub(crate) adoptees: BTreeSet<usize>,
     pub(crate) searches: Searches,
     /// The live objects that will be deleted whatever the restore does.
     going: BTreeSet<&'a Key>,
@@ -87,10 +84,10 @@ impl<'a> View<'a> {
             going.contains(&item.key) && item.key.kind() != VOLUME && still_terminating(live, item).is_none()
         };
         let still_deleting = archive.items.iter().find(is_deleting).map(|item| &item.key);
-        let (adoptees, searches) = Default::default();
+        let searches = Searches::default();
         let mut view =
-            View { archive, order, live, options, skips, still_deleting, adoptees, searches, going, at_risk };
-        view.include_members();
+            View { archive, order, live, options, skips, still_deleting, searches, going, at_risk };
+        view.include_revisions();
         for (index, item) in archive.items.iter().enumerate() {
             if let Some(skip) = view.left_to_operator(item) {
                 view.skips[index].get_or_insert(skip);
@@ -107,19 +104,8 @@ impl<'a> View<'a> {
         options: &'a Options,
         skips: Vec<Option<Skip>>,
     ) -> View<'a> {
-        let (adoptees, searches, going, at_risk) = Default::default();
-        View {
-            archive,
-            order,
-            live,
-            options,
-            skips,
-            still_deleting: None,
-            adoptees,
-            searches,
-            going,
-            at_risk,
-        }
+        let (searches, going, at_risk) = Default::default();
+        View { archive, order, live, options, skips, still_deleting: None, searches, going, at_risk }
     }
 
     /// Whether no live object is about to be deleted.
@@ -127,26 +113,48 @@ impl<'a> View<'a> {
         self.going.is_empty() && self.at_risk.is_empty()
     }
 
-    /// A controller makes neither the ReplicaSets of a rollout again, nor the history for `kubectl rollout undo`. What they
+    /// A controller makes neither the revisions of a rollout again, nor the history for `kubectl rollout undo`. What they
     /// own stays left out.
-    fn include_members(&mut self) {
-        for (member, workload) in self.order.rollouts.members() {
-            let Item { key, object, .. } = &self.archive.items[member];
-            let is_in_rollout = matches!(self.order.rollouts.of(workload), Some(Rollout::ByReplicaSets));
-            let is_refused = self.live.refused.contains(key)
-                || matches!(self.live.get(key), Seen::Unknown(error) if !error.is_temporary());
-            let is_wanted = match self.skips[member] {
-                Some(Skip::MadeByController { .. }) => is_in_rollout,
-                Some(Skip::EarlierRevision) => {
-                    !is_refused || is_in_rollout && object["spec"]["replicas"] != 0
+    fn include_revisions(&mut self) {
+        for (revision, workload) in self.order.rollouts.revisions() {
+            let Item { key, object, .. } = &self.archive.items[revision];
+            let rollout = self.order.rollouts.of(workload);
+            let is_wanted = match self.skips[revision] {
+                Some(Skip::MadeByController { .. }) => {
+                    matches!(rollout, Some(Rollout::ByReplicaSets | Rollout::RolledBack(_)))
                 }
+                Some(Skip::EarlierRevision) => true,
                 _ => false,
             };
-            if is_wanted && !self.is_settled(workload) {
-                self.skips[member] = None;
-                self.adoptees.insert(member);
+            let has_pods = matches!(rollout, Some(Rollout::ByReplicaSets)) && object["spec"]["replicas"] != 0;
+            // A workload does without history that the server refuses, or that its controller prunes.
+            let is_given_up = match self.live.get(key) {
+                Seen::Unknown(error) => !error.is_temporary(),
+                Seen::Absent => self.live.refused.contains(key) || self.live.created.contains(key),
+                Seen::Present(_) | Seen::Unserved => false,
+            };
+            if is_wanted && (has_pods || !is_given_up) && self.gets_revisions(workload) {
+                self.skips[revision] = None;
             }
         }
+    }
+
+    /// Whether a saved workload is yet to be created, or exists again and has not moved on to another template.
+    fn gets_revisions(&self, workload: usize) -> bool {
+        let item = &self.archive.items[workload];
+        match self.staying(&item.key) {
+            Some(live) => !is_same(&item.object, live) && self.has_saved_template(item, live),
+            None => !self.is_settled(workload),
+        }
+    }
+
+    /// Whether a live workload has a template that the saved one has had. The API server can add defaults.
+    pub(crate) fn has_saved_template(&self, workload: &Item, live: &Value) -> bool {
+        let template = &live["spec"]["template"];
+        let Some(index) = self.archive.find(&workload.key) else { return false };
+        let mut revisions = self.order.rollouts.revisions_of(index).iter();
+        contains(template, &workload.object["spec"]["template"])
+            || revisions.any(|index| contains(template, &template_of(&self.archive.items[*index].object)))
     }
 
     /// An operator would take its saved claim for one that it has initialized, although the new disk is empty.

@@ -112,7 +112,7 @@ impl Restore {
             Step::Read(_) | Step::Pause(..) => return GatedStep::Step(step),
         };
         let creations = writes.iter().filter(|write| write.method == Method::Create);
-        let mut started = creations.map(|write| self.order.rollouts.started_by(write.item));
+        let mut started = creations.map(|write| write.item);
         if let Some(application) = started.find(|index| self.gate.unplanned.contains(index)) {
             self.histories[application].failure = Some(Failure::Unplanned.into());
             return self.gated_step(now);

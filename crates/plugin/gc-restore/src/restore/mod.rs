@@ -194,7 +194,7 @@ impl Restore {
         // A sync can create an application at any moment.
         keys.extend(self.saved_applications().cloned());
         for (index, item) in self.archive.items.iter().enumerate() {
-            keys.extend(rollout::to_read(&self.order, &self.live, index, item));
+            keys.extend(rollout::to_read(&self.order, index, item));
             keys.extend(item.owners.iter().flatten().chain(&item.deployer).cloned());
             keys.extend(item.embedded.iter().map(|it| it.owner.clone()));
             keys.extend(
@@ -261,7 +261,6 @@ impl Restore {
     fn decisions<'a>(&self, view: &View<'a>) -> Vec<Decision<'a>> {
         let histories = self.histories.iter().enumerate();
         let mut decisions: Vec<Decision<'_>> = histories.map(|(index, it)| decide(view, index, it)).collect();
-        rollout::hold_members(view, &mut decisions);
         let mut needed_by = needed_by(&decisions);
         let mut failed: Vec<usize> =
             (0..decisions.len()).filter(|it| decisions[*it].action == Action::Fail).collect();
@@ -419,7 +418,7 @@ impl Restore {
     }
 
     fn stage_of(&self, index: usize) -> Stage {
-        stage(&self.archive.items[self.order.rollouts.started_by(index)])
+        stage(&self.archive.items[index])
     }
 
     /// The objects whose state is expected to change during a pause.
@@ -436,9 +435,8 @@ impl Restore {
         }
         for (index, decision) in decisions.iter().enumerate().filter(|(_, it)| it.wait.is_some()) {
             let item = &self.archive.items[index];
-            if matches!(decision.wait, Some(Finding::Wait(Wait::FirstRevision | Wait::OldPods { .. }))) {
+            if decision.wait == Some(Wait::FirstRevision.into()) {
                 keys.insert(item.key.clone());
-                keys.extend(rollout::to_read(&self.order, &self.live, index, item));
             }
             // The claim is read again too, because the policy must not return if it is deleted meanwhile.
             keys.extend(volume_of(item).into_iter().flat_map(|volume| [volume, item.key.clone()]));

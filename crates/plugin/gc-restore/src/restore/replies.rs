@@ -38,6 +38,9 @@ impl Restore {
                 if is_first && key == item.key {
                     (self.progress_at, self.pause) = (None, PAUSE_MIN);
                 }
+                if write.method == Method::Create {
+                    self.live.created.insert(key.clone());
+                }
                 match write.method {
                     Method::Create
                         if self.order.stateful.contains(&key)

@@ -10,6 +10,7 @@ use crate::key::{
 };
 use crate::object::{is_empty, remove, set};
 use crate::saved::archive::{FROM_SNAPSHOT, Item};
+use crate::saved::postponed::POSTPONED;
 use crate::saved::progress_mark::{self, RECEIVER, UNFINISHED};
 
 /// Marks a claim that is in no file, and was made from the template of a StatefulSet. It is never sent.
@@ -30,6 +31,9 @@ pub(crate) const UNCONFIRMED: &str = "kubectl-gc/unconfirmed";
 pub(crate) const FROM_LATER_DISK: &str = "kubectl-gc/from-later-disk";
 
 pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+
+/// On a token Secret: the UID of its service account.
+pub(crate) const ACCOUNT_UID: &str = "kubernetes.io/service-account.uid";
 
 const TOKEN: &str = "kubernetes.io/service-account-token";
 const JOB_UID_LABELS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
@@ -71,6 +75,7 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
         &[
             UNFINISHED,
             RECEIVER,
+            POSTPONED,
             REPLACED,
             FROM_SNAPSHOT,
             FROM_TEMPLATE,
@@ -121,9 +126,9 @@ fn clean_kind(key: &Key, object: &Value, body: &mut Value) {
                 remove(body, "/spec", &["nodeName"]);
             }
         }
-        // The token controller deletes a Secret that names another UID, and the old token is no longer valid.
+        // The token controller deletes a Secret that names another UID, and fills in the token again.
         SECRET if object["type"] == TOKEN => {
-            remove(body, "/metadata/annotations", &["kubernetes.io/service-account.uid"]);
+            remove(body, "/metadata/annotations", &[ACCOUNT_UID]);
             remove(body, "/metadata/labels", &["kubernetes.io/legacy-token-invalid-since"]);
             remove(body, "/data", &["token", "ca.crt", "namespace"]);
         }

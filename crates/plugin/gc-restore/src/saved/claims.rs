@@ -133,6 +133,12 @@ pub(crate) fn own_claims(archive: &Archive, item: &Item) -> Vec<Key> {
     claims
 }
 
+/// Whether the pods of a workload mount PVCs. These need not be saved.
+pub(crate) fn has_claims(archive: &Archive, workload: &Item) -> bool {
+    !items(&workload.object["spec"]["volumeClaimTemplates"]).is_empty()
+        || !own_claims(archive, workload).is_empty()
+}
+
 /// The item, its saved owners, their owners, and so on.
 pub(crate) fn with_owners<'a>(archive: &'a Archive, item: &'a Item) -> BTreeSet<&'a Key> {
     let mut found = BTreeSet::new();

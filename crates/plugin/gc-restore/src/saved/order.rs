@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_api::json::{items, text};
+use gc_api::json::{Json, items, text};
 use gc_assess::pruning_finalizer;
 
 use crate::key::{
@@ -57,7 +57,8 @@ pub(crate) fn stage(item: &Item) -> Stage {
 }
 
 /// Whether a dependent must exist before its owner. Otherwise the owner's controller would make another one, with a new
-/// password, an empty volume, another address or a second set of Pods.
+/// password, an empty volume, another address or a second set of Pods. A ReplicaSet or ControllerRevision comes after its
+/// owner, because any workload whose selector matches would adopt it.
 fn precedes(dependent: &Item, owner: &Key) -> bool {
     let is_irreplaceable =
         matches!(dependent.key.kind(), SECRET | CLAIM | SERVICE) && token_account(dependent).is_none();
@@ -65,7 +66,9 @@ fn precedes(dependent: &Item, owner: &Key) -> bool {
         owner.kind(),
         NAMESPACE | DEFINITION | VOLUME | ACCOUNT | SECRET | CLAIM | SERVICE | ("", "ConfigMap")
     );
-    is_irreplaceable && !is_passive || is_made_by(dependent.key.kind(), owner.kind())
+    let would_run_twice =
+        matches!(dependent.key.kind(), POD | JOB) && is_made_by(dependent.key.kind(), owner.kind());
+    is_irreplaceable && !is_passive || would_run_twice
 }
 
 /// What must exist before each item is created.
@@ -122,7 +125,23 @@ impl Order {
             }
         }
         order.put_state_first(archive);
+        order.put_largest_revision_first(archive);
         order
+    }
+
+    /// A paused Deployment gives all its replicas to the only ReplicaSet that it finds.
+    fn put_largest_revision_first(&mut self, archive: &Archive) {
+        for workload in 0..archive.items.len() {
+            let mut larger = None;
+            for revision in self.rollouts.revisions_of(workload).to_vec() {
+                if let Some(larger) = larger {
+                    self.put_before(archive, larger, revision);
+                }
+                if archive.items[revision].object.number("spec.replicas") > 0 {
+                    larger = Some(revision);
+                }
+            }
+        }
     }
 
     /// A running operator or deployer makes at once what it finds missing: an empty claim, a new password, or a custom

@@ -1,7 +1,8 @@
 //! Which revisions a saved workload ran. From the template alone, a controller would start every pod on the latest one:
 //! a database that was held back would upgrade its disks, and a paused Deployment would get no pod.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
@@ -11,6 +12,7 @@ use serde_json::Value;
 use crate::key::{DAEMON_SET, DEPLOYMENT, Key, POD, REVISION, STATEFUL_SET, is_made_by};
 use crate::object::remove;
 use crate::saved::archive::{Archive, Item};
+use crate::saved::claims::has_claims;
 
 const HASH: &str = "controller-revision-hash";
 /// The pods of a larger StatefulSet are not looked at, so its revisions are unknown.
@@ -18,42 +20,71 @@ const REPLICAS_MAX: i64 = 10_000;
 
 /// How a workload comes back that was paused, or had pods on an earlier revision.
 pub(crate) enum Rollout {
-    /// A Deployment adopts its saved ReplicaSets.
+    /// The ReplicaSets of a Deployment get their saved replicas.
     ByReplicaSets,
-    /// It begins with this earlier template. In a StatefulSet, the first `old` replicas ran that.
-    ByTemplate { template: Value, old: i64 },
+    /// The saved strategy keeps the old pods on this earlier template, so the workload is created with it, and then
+    /// gets its saved spec.
+    HeldByStrategy(Value),
+    /// No new pod became ready, so the workload gets this earlier template, as from `kubectl rollout undo`.
+    RolledBack(Value),
     /// No controller makes this mix of revisions again, or the files do not show it.
     Inexact,
 }
 
-/// The *members* of a workload are the ReplicaSets, ControllerRevisions and pods that it controls.
 pub(crate) struct Rollouts {
-    /// The workload of each member.
+    /// The ReplicaSets or ControllerRevisions of each workload. The one with the most replicas comes first.
+    revisions: BTreeMap<usize, Vec<usize>>,
+    /// The workload of each of these revisions.
     workloads: BTreeMap<usize, usize>,
     rollouts: BTreeMap<usize, Rollout>,
+}
+
+/// A workload, and the saved objects that it controls.
+struct Workload<'a> {
+    item: &'a Item,
+    revisions: Vec<&'a Item>,
+    pods: Vec<&'a Item>,
+    has_claims: bool,
 }
 
 impl Rollouts {
     pub(crate) fn new(archive: &Archive) -> Rollouts {
         let mut workloads = BTreeMap::new();
-        let mut members: BTreeMap<usize, Vec<&Item>> = BTreeMap::new();
+        let mut revisions: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        let mut pods: BTreeMap<usize, Vec<&Item>> = BTreeMap::new();
         for (index, item) in archive.items.iter().enumerate() {
-            if let Some(workload) = saved_workload(archive, item) {
+            let Some(workload) = saved_workload(archive, item) else { continue };
+            if item.key.kind() == POD {
+                pods.entry(workload).or_default().push(item);
+            } else {
                 workloads.insert(index, workload);
-                members.entry(workload).or_default().push(item);
+                revisions.entry(workload).or_default().push(index);
             }
         }
-        let rollouts = archive.items.iter().enumerate().filter_map(|(index, workload)| {
-            let members = members.get(&index).map_or(&[][..], Vec::as_slice);
-            let rollout = match workload.key.kind() {
-                DEPLOYMENT => of_deployment(&workload.object, members),
-                STATEFUL_SET => of_stateful_set(workload, members),
-                DAEMON_SET => of_daemon_set(&workload.object, members),
-                _ => None,
+        for indexes in revisions.values_mut() {
+            indexes.sort_by_key(|index| Reverse(archive.items[*index].object.number("spec.replicas")));
+        }
+
+        let mut rollouts = BTreeMap::new();
+        for (index, item) in archive.items.iter().enumerate() {
+            let classify = match item.key.kind() {
+                DEPLOYMENT => of_deployment,
+                STATEFUL_SET => of_stateful_set,
+                DAEMON_SET => of_daemon_set,
+                _ => continue,
             };
-            Some((index, rollout?))
-        });
-        Rollouts { workloads, rollouts: rollouts.collect() }
+            let own_revisions = revisions.get(&index).into_iter().flatten();
+            let workload = Workload {
+                item,
+                revisions: own_revisions.map(|revision| &archive.items[*revision]).collect(),
+                pods: pods.remove(&index).unwrap_or_default(),
+                has_claims: has_claims(archive, item),
+            };
+            if let Some(rollout) = classify(&workload) {
+                rollouts.insert(index, rollout);
+            }
+        }
+        Rollouts { revisions, workloads, rollouts }
     }
 
     /// `None` if the saved template is all that it takes.
@@ -61,120 +92,162 @@ impl Rollouts {
         self.rollouts.get(&workload)
     }
 
-    /// Each member with its workload.
-    pub(crate) fn members(&self) -> impl Iterator<Item = (usize, usize)> {
-        self.workloads.iter().map(|(member, workload)| (*member, *workload))
+    /// Each revision with its workload.
+    pub(crate) fn revisions(&self) -> impl Iterator<Item = (usize, usize)> {
+        self.workloads.iter().map(|(revision, workload)| (*revision, *workload))
     }
 
-    /// The workload that starts with the creation of this item. That is the item itself, unless it is a member.
-    pub(crate) fn started_by(&self, index: usize) -> usize {
-        self.workloads.get(&index).copied().unwrap_or(index)
+    /// The revision with the most replicas comes first.
+    pub(crate) fn revisions_of(&self, workload: usize) -> &[usize] {
+        self.revisions.get(&workload).map_or(&[], Vec::as_slice)
+    }
+
+    /// `None` if the item is no revision of a saved workload.
+    pub(crate) fn workload_of(&self, revision: usize) -> Option<usize> {
+        self.workloads.get(&revision).copied()
     }
 }
 
-/// The files can have members of an earlier workload of the same name, so the UID counts.
-fn saved_workload(archive: &Archive, member: &Item) -> Option<usize> {
-    let key = member.controller()?;
+/// The files can have dependents of an earlier workload of the same name, so the UID counts.
+fn saved_workload(archive: &Archive, dependent: &Item) -> Option<usize> {
+    let key = dependent.controller()?;
     let index = archive.find(key)?;
-    let is_member = matches!(key.kind(), DEPLOYMENT | STATEFUL_SET | DAEMON_SET)
-        && is_made_by(member.key.kind(), key.kind());
-    (is_member && member.object.controller()?["uid"] == archive.items[index].object.uid()).then_some(index)
+    let is_workload = matches!(key.kind(), DEPLOYMENT | STATEFUL_SET | DAEMON_SET)
+        && is_made_by(dependent.key.kind(), key.kind());
+    (is_workload && dependent.object.controller()?["uid"] == archive.items[index].object.uid())
+        .then_some(index)
 }
 
-fn of_deployment(deployment: &Value, sets: &[&Item]) -> Option<Rollout> {
+fn of_deployment(workload: &Workload<'_>) -> Option<Rollout> {
+    let deployment = &workload.item.object;
     let is_paused = deployment["spec"]["paused"] == true;
-    if sets.is_empty() {
+    if workload.revisions.is_empty() {
         let had_pods = deployment.number("status.replicas") > 0;
-        return (has_outdated_pods(deployment) || is_paused && had_pods).then_some(Rollout::Inexact);
+        return (counts_outdated_pods(deployment) || is_paused && had_pods).then_some(Rollout::Inexact);
     }
-    let is_outdated = |set: &&Item| {
-        let mut template = set.object["spec"]["template"].clone();
-        remove(&mut template, "/metadata/labels", &["pod-template-hash"]);
-        set.object["spec"]["replicas"] != 0 && template != deployment["spec"]["template"]
-    };
-    (is_paused || sets.iter().any(is_outdated)).then_some(Rollout::ByReplicaSets)
-}
-
-fn of_stateful_set(set: &Item, members: &[&Item]) -> Option<Rollout> {
-    let object = &set.object;
-    let current = object.text("status.currentRevision");
-    let latest = object.text("status.updateRevision");
-    let replicas = replicas(object);
-    // With `OnDelete`, the current revision can stay behind for ever.
-    let has_finished =
-        ["status.updatedReplicas", "status.readyReplicas"].map(|it| object.number(it)) == [replicas; 2];
-    if replicas == 0 || has_finished || current == latest && !has_outdated_pods(object) {
+    if is_paused {
+        return Some(Rollout::ByReplicaSets);
+    }
+    let active = workload.revisions.iter().map(|set| &set.object).filter(|set| set["spec"]["replicas"] != 0);
+    let (latest, earlier): (Vec<&Value>, Vec<&Value>) =
+        active.partition(|set| template_of(set) == deployment["spec"]["template"]);
+    if earlier.is_empty() {
         return None;
     }
-    let pods = BTreeMap::from_iter(members.iter().map(|member| (&member.key, &member.object)));
-    let mut revisions = Vec::new();
-    let mut has_run = false;
-    for (position, key) in (0..).zip(pods_of(&set.key, object)) {
-        let pod = pods.get(&key);
-        has_run |= pod.is_some_and(|pod| !has_never_started(pod));
-        // Below the partition, the controller would have made a missing pod from the current revision.
-        let held = (position < partition(object)).then_some(current);
-        revisions.push(pod.and_then(|pod| pod.label(HASH)).or(held));
+    // The controller starts the latest revision at once, which would then get a PVC that the old pods have kept from it.
+    let has_ready_pod = |set: &&Value| set.number("status.readyReplicas") > 0;
+    if workload.has_claims && !latest.iter().any(has_ready_pod) {
+        let working = earlier.into_iter().find(has_ready_pod);
+        return Some(working.map_or(Rollout::Inexact, |set| Rollout::RolledBack(template_of(set))));
     }
-    let first = revisions.first().copied().flatten().filter(|first| *first != latest);
-    let old = revisions.iter().take_while(|revision| first.is_some() && **revision == first).count();
-    let is_rest_latest = revisions[old..].iter().all(|revision| *revision == Some(latest));
-    let old = i64::try_from(old).unwrap_or(i64::MAX);
-    // Pods that never started can be the replacements of those that were deleted before their StatefulSet. Below a
-    // partition they have the earlier revision, also if the later one has used their disks.
-    let may_be_downgraded = !has_run && !object.items("spec.volumeClaimTemplates").is_empty();
-    if !is_rest_latest || may_be_downgraded || replicas > REPLICAS_MAX {
-        return Some(Rollout::Inexact);
-    }
-    let Some(first) = first else { return (!has_run).then_some(Rollout::Inexact) };
-    let revision = members.iter().find(|member| member.key.kind() == REVISION && member.key.name == first);
-    let can_be_made = old >= partition(object).min(replicas);
-    Some(by_template(revision.copied(), old).filter(|_| can_be_made).unwrap_or(Rollout::Inexact))
+    Some(Rollout::ByReplicaSets)
 }
 
-fn of_daemon_set(set: &Value, members: &[&Item]) -> Option<Rollout> {
-    let revisions = members.iter().filter(|member| member.key.kind() == REVISION);
-    let pods = members.iter().filter(|member| member.key.kind() == POD).map(|pod| &pod.object);
-    if !has_outdated_pods(set) {
+fn of_stateful_set(workload: &Workload<'_>) -> Option<Rollout> {
+    let set = &workload.item.object;
+    let current = set.text("status.currentRevision");
+    let latest = set.text("status.updateRevision");
+    let replicas = replicas(set);
+    // With `OnDelete`, the current revision can stay behind for ever.
+    let has_finished =
+        set.number("status.updatedReplicas") == replicas && set.number("status.readyReplicas") == replicas;
+    // Counts prove no rollout, because `updatedReplicas` leaves out terminating pods, and `replicas` does not.
+    let has_two_revisions =
+        current != latest || workload.pods.iter().any(|pod| pod.object.label(HASH) != Some(latest));
+    if replicas == 0 || latest.is_empty() || has_finished || !has_two_revisions {
+        return None;
+    }
+    if replicas > REPLICAS_MAX {
+        return Some(Rollout::Inexact);
+    }
+
+    let pods = BTreeMap::from_iter(workload.pods.iter().map(|pod| (&pod.key, &pod.object)));
+    let mut earlier = BTreeSet::new();
+    let mut is_held = true;
+    for (position, key) in (0..).zip(pods_of(&workload.item.key, set)) {
+        let is_below_partition = position < partition(set);
+        let revision = match pods.get(&key).and_then(|pod| pod.label(HASH)) {
+            Some(revision) => revision,
+            // The controller would have made the missing pod from the current revision.
+            None if is_below_partition => current,
+            None => return Some(Rollout::Inexact),
+        };
+        if revision != latest {
+            earlier.insert(revision);
+        }
+        is_held &= is_below_partition == (revision != latest);
+    }
+
+    // Pods that never started can be the replacements of those that were deleted before their StatefulSet. They can
+    // have another revision than the one that has used their disks.
+    let has_run = pods.values().any(|pod| !has_never_started(pod));
+    if !has_run && (earlier.is_empty() || workload.has_claims) {
+        return Some(Rollout::Inexact);
+    }
+    let name = earlier.pop_first()?;
+    let revision = workload.revisions.iter().find(|revision| revision.key.name == name);
+    Some(match revision.map(|revision| template_of(&revision.object)) {
+        Some(template) if earlier.is_empty() && is_held => Rollout::HeldByStrategy(template),
+        Some(template) if earlier.is_empty() && may_roll_back(workload, name) => {
+            Rollout::RolledBack(template)
+        }
+        _ => Rollout::Inexact,
+    })
+}
+
+fn of_daemon_set(workload: &Workload<'_>) -> Option<Rollout> {
+    let set = &workload.item.object;
+    if !counts_outdated_pods(set) {
         // The status can count the replacements of pods that were deleted before their DaemonSet.
-        let has_only_new_pods = pods.clone().next().is_some() && pods.clone().all(has_never_started);
-        return (has_only_new_pods && revisions.count() > 1).then_some(Rollout::Inexact);
+        let has_only_new_pods =
+            !workload.pods.is_empty() && workload.pods.iter().all(|pod| has_never_started(&pod.object));
+        return (has_only_new_pods && workload.revisions.len() > 1).then_some(Rollout::Inexact);
     }
-    let latest = revisions.clone().max_by_key(|revision| revision.object.number("revision"));
-    let latest = latest.and_then(|revision| revision.object.label(HASH));
-    let (updated, outdated): (Vec<&Value>, Vec<&Value>) = pods.partition(|pod| pod.label(HASH) == latest);
-    let hash = outdated.first().and_then(|pod| pod.label(HASH));
-    // All nodes begin with one template, and none that has worked with the latest may go back.
-    if hash.is_none()
-        || outdated.iter().any(|pod| pod.label(HASH) != hash)
-        || updated.into_iter().any(is_ready)
-    {
-        return Some(Rollout::Inexact);
-    }
-    let revision = revisions.copied().find(|revision| revision.object.label(HASH) == hash);
-    Some(by_template(revision, 0).unwrap_or(Rollout::Inexact))
+    let revisions = workload.revisions.iter().map(|revision| &revision.object);
+    let latest = revisions.clone().max_by_key(|revision| revision.number("revision"));
+    let latest = latest.and_then(|revision| revision.label(HASH));
+    let hashes = workload.pods.iter().filter_map(|pod| pod.object.label(HASH));
+    let earlier = BTreeSet::from_iter(hashes.filter(|hash| Some(*hash) != latest));
+
+    // All nodes begin with one template.
+    let [hash] = Vec::from_iter(earlier)[..] else { return Some(Rollout::Inexact) };
+    let revision = revisions.into_iter().find(|revision| revision.label(HASH) == Some(hash));
+    let is_held = set.text("spec.updateStrategy.type") == "OnDelete"
+        && workload.pods.iter().all(|pod| pod.object.label(HASH) == Some(hash));
+    Some(match revision.map(template_of) {
+        Some(template) if is_held => Rollout::HeldByStrategy(template),
+        Some(template) if may_roll_back(workload, hash) => Rollout::RolledBack(template),
+        _ => Rollout::Inexact,
+    })
 }
 
-fn by_template(revision: Option<&Item>, old: i64) -> Option<Rollout> {
-    Some(Rollout::ByTemplate { template: template_of(&revision?.object)?, old })
+/// Whether the revision `earlier` has worked, and the other pods have neither become ready nor touched a PVC.
+fn may_roll_back(workload: &Workload<'_>, earlier: &str) -> bool {
+    let pods = workload.pods.iter().map(|pod| &pod.object);
+    let (old, new): (Vec<&Value>, Vec<&Value>) = pods.partition(|pod| pod.label(HASH) == Some(earlier));
+    let may_have_changed_data = workload.has_claims && !new.iter().all(|pod| has_never_started(pod));
+    old.into_iter().any(is_ready) && !new.into_iter().any(is_ready) && !may_have_changed_data
 }
 
-/// The template in a ControllerRevision.
-pub(crate) fn template_of(revision: &Value) -> Option<Value> {
-    let mut template = revision.pointer("/data/spec/template")?.clone();
+/// The template that a ReplicaSet or ControllerRevision has from its workload.
+pub(crate) fn template_of(revision: &Value) -> Value {
+    let path = if revision.kind() == REVISION.1 { "data.spec.template" } else { "spec.template" };
+    let mut template = revision.at(path).clone();
     remove(&mut template, "", &["$patch"]);
-    Some(template)
+    remove(&mut template, "/metadata/labels", &["pod-template-hash"]);
+    template
 }
 
-/// Whether the status of a workload counts pods on an earlier revision.
-pub(crate) fn has_outdated_pods(workload: &Value) -> bool {
+/// Whether the status of a workload counts fewer updated pods than pods. For a Deployment and a DaemonSet, both numbers
+/// are about the same pods, so the others have a second revision.
+pub(crate) fn counts_outdated_pods(workload: &Value) -> bool {
     let is_behind = workload.number("status.updatedReplicas") < workload.number("status.replicas")
         || workload.number("status.updatedNumberScheduled")
             < workload.number("status.currentNumberScheduled");
     is_behind && !workload["status"]["observedGeneration"].is_null()
 }
 
-pub(crate) fn is_ready(pod: &Value) -> bool {
+fn is_ready(pod: &Value) -> bool {
     pod.condition("Ready")["status"] == "True"
 }
 

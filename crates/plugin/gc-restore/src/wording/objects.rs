@@ -14,6 +14,11 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
             Remark::note(Reason::NamespaceMissing, "not saved, so it gets no labels or annotations")
         }
         ObjectFinding::NewToken => Remark::note(Reason::NewToken, "gets a new token"),
+        ObjectFinding::OldToken => Remark::note(
+            Reason::OldToken,
+            "can make its old token valid again; if that token was revoked on purpose, create a Secret with another \
+             name instead",
+        ),
         ObjectFinding::RunsAgain => Remark::note(Reason::RunsAgain, "runs again from the beginning"),
         ObjectFinding::RevisionsMissing => Remark::warning(
             Reason::RevisionsMissing,
@@ -23,6 +28,15 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
         ObjectFinding::Upgraded => Remark::warning(
             Reason::RevisionsMissing,
             "was in a rollout, but exists again with all pods on the latest revision",
+        ),
+        ObjectFinding::RolledBack => Remark::warning(
+            Reason::RolledBack,
+            "was in a rollout in which no new pod became ready, so it has its earlier template, as after kubectl \
+             rollout undo; to try the rollout again, apply your manifest",
+        ),
+        ObjectFinding::RolloutResumed => Remark::warning(
+            Reason::RevisionsMissing,
+            "gets its saved spec, whose update strategy can move its old pods to the latest revision",
         ),
         ObjectFinding::FromSnapshot { note, is_confirmed } => {
             Remark::note(Reason::FromSnapshot, note).warning_if(!is_confirmed)

@@ -95,6 +95,8 @@ reasons! {
     NotReplaced,
     /// The definition of the object exists, but is not established yet.
     NotServed,
+    /// The token that the Secret had can be valid again.
+    OldToken,
     /// A field has the old UID of a restored object.
     OldUID,
     /// The object deploys to another cluster.
@@ -125,8 +127,6 @@ reasons! {
     OwnerUnknown,
     /// An owner reference is left out to protect the object.
     OwnerWithheld,
-    /// A pod with an earlier revision is not ready, so its workload would replace it.
-    PodNotReady,
     /// The cluster lacks an image pull Secret of the workload.
     PullSecretMissing,
     /// The object is only a record of the past.
@@ -139,10 +139,12 @@ reasons! {
     ReleaseChanged,
     /// The record of the Helm release is missing.
     ReleaseMissing,
-    /// A workload that comes back in steps waits for its controller.
+    /// A workload that comes back in two writes waits for its controller.
     RevisionUnrecorded,
     /// A workload was in a rollout, and does not get its earlier revisions back.
     RevisionsMissing,
+    /// A workload gets its earlier template, because no new pod of its rollout became ready.
+    RolledBack,
     /// The object runs again from the beginning.
     RunsAgain,
     /// An operator may set the object up as a new one.

@@ -1,5 +1,7 @@
 //! Why an object is left out.
 
+use gc_print::Command;
+
 use super::disks::describe_remains;
 use super::reason::Reason;
 use super::remark::Remark;
@@ -42,7 +44,16 @@ pub(super) fn skip(skip: &Skip, options: &Options) -> Remark {
         Skip::Finished { .. } => {
             Remark::note(Reason::Finished, "finished; to run them again, add --include-finished")
         }
-        Skip::FinalPhase { order, phase } => final_phase(order, phase, options),
+        Skip::FinalPhase { order, phase } => {
+            let message =
+                format!("left out, because the status says {phase}; to create it, so that it may run again");
+            Remark::note(Reason::Finished, message).with_command(run_again(order, options), options)
+        }
+        Skip::NamedFinished(order) => Remark::warning(
+            Reason::Finished,
+            "left out, because it had finished; to run it again from the beginning, which can overwrite newer data",
+        )
+        .with_command(run_again(order, options), options),
         Skip::VolumeNotNeeded => Remark::note(Reason::OtherSource, "not needed by the new claim"),
         Skip::OtherSource { source } => {
             Remark::note(Reason::OtherSource, format!("was made again from {source}, and stays as it is"))
@@ -107,10 +118,8 @@ pub(super) fn skip(skip: &Skip, options: &Options) -> Remark {
     }
 }
 
-fn final_phase(order: &Key, phase: &str, options: &Options) -> Remark {
+/// The command that creates a finished object.
+fn run_again(order: &Key, options: &Options) -> Command {
     let command = options.same_files.clone().mergeable(&order.reference().type_and_name());
-    let command = command.namespace(&order.namespace).word("--include-finished");
-    let message =
-        format!("left out, because the status says {phase}; to create it, so that it may run again");
-    Remark::note(Reason::Finished, message).with_command(command, options)
+    command.namespace(&order.namespace).word("--include-finished")
 }

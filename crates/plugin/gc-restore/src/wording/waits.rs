@@ -49,14 +49,13 @@ pub(super) fn wait(wait: &Wait, options: &Options) -> Remark {
         Wait::StatusSettling => Remark::note(Reason::StatusSettling, "its operator gets time to read it"),
         Wait::FirstRevision => Remark::note(
             Reason::RevisionUnrecorded,
-            "comes back in steps, because it was in a rollout, and waits for its controller",
+            "has its earlier template, and a StatefulSet no replicas, until its controller has acted on that; it then \
+             gets its saved spec from this command",
         ),
-        Wait::OldPods { workload, patch } => Remark::note(
-            Reason::PodNotReady,
-            "gets its saved update strategy when its old pods are ready, so run the restore again then; this patch \
-             does not wait, and can move them to the latest revision",
-        )
-        .with_command(Command::kubectl("patch").object(&workload.reference()).merge_patch(patch), options),
+        Wait::OldPod(pod) => Remark::routine(
+            Reason::Terminating,
+            format!("waits until the garbage collector has deleted the old {pod}"),
+        ),
         Wait::Refused(error) => Remark::note(Reason::Refused, &error.message),
         Wait::Conflict(error) => Remark::note(Reason::Conflict, &error.message),
         Wait::Undone => Remark::note(Reason::Conflict, "somebody else keeps undoing the change"),
