@@ -104,6 +104,16 @@ fn x10_canary_returns_in_two_writes_without_pods() {
 }
 
 #[test]
+fn x10_revision_of_the_controller_gets_its_saved_number() {
+    let lab = lab("", set(), dependents(&[15, 16]));
+    lab.says(RESTORE, 1, "timed out");
+    patch(&lab, "/apis/apps/v1/namespaces/shop/controllerrevisions/db-15", &json!({"revision": 1}));
+    observe(&lab);
+    lab.says(RESTORE, 0, "pdated 2");
+    assert_eq!(lab.object("controllerrevisions.apps", "shop", "db-15")["revision"], 15);
+}
+
+#[test]
 fn x10_canary_deletes_no_pod_that_has_survived() {
     let lab = lab("pod/db-1 @shop", with_claims(set()), dependents(&[15, 16]));
     lab.says(RESTORE, 1, "held back");

@@ -201,6 +201,8 @@ pub(crate) enum ObjectFinding {
     RolledBack,
     /// It gets the rest of its saved spec, whose strategy does not hold its old pods.
     RolloutResumed,
+    /// The controller has created this ControllerRevision first, and it gets its saved number.
+    Renumbered,
     /// `note` is the one that `--from-snapshots` has put on the claim.
     FromSnapshot {
         note: String,

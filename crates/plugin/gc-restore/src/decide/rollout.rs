@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::decide::findings::{Failure, ObjectFinding, Wait};
 use crate::decide::write::Method;
 use crate::decide::{Action, Decision, Next};
-use crate::key::{Key, STATEFUL_SET};
+use crate::key::{Key, REVISION, STATEFUL_SET};
 use crate::live::cluster::Seen;
 use crate::live::view::View;
 use crate::object::{contains, is_same, merge_patch, patch_for, set};
@@ -141,6 +141,19 @@ fn rollout_of<'a>(view: &View<'a>, item: &Item) -> Option<&'a Rollout> {
 /// Whether the status is about the present `spec`.
 fn is_observed(live: &Value) -> bool {
     live.number("status.observedGeneration") >= live.number("metadata.generation").max(1)
+}
+
+/// Gives a ControllerRevision its saved number, if the controller has created it first. The controller begins with 1, so
+/// `kubectl rollout undo` would take an older revision for the previous one.
+pub(super) fn renumber<'a>(item: &Item, live: &Value) -> Option<Decision<'a>> {
+    let number = item.object.number("revision");
+    if item.key.kind() != REVISION || live.number("revision") >= number {
+        return None;
+    }
+    let mut patch = patch_for(live);
+    set(&mut patch, &["revision"], number);
+    let decision = Decision::because(Action::Update, ObjectFinding::Renumbered);
+    Some(Decision { next: Some(Next::Patch(Method::Patch, patch)), ..decision })
 }
 
 /// The second write, which gives a workload its postponed fields. `None` if it has none.

@@ -130,8 +130,8 @@ impl<'a> View<'a> {
             // A workload does without history that the server refuses, or that its controller prunes.
             let is_given_up = match self.live.get(key) {
                 Seen::Unknown(error) => !error.is_temporary(),
-                Seen::Absent => self.live.refused.contains(key) || self.live.created.contains(key),
-                Seen::Present(_) | Seen::Unserved => false,
+                Seen::Absent if self.live.created.contains(key) => true,
+                Seen::Absent | Seen::Present(_) | Seen::Unserved => self.live.refused.contains(key),
             };
             if is_wanted && (has_pods || !is_given_up) && self.gets_revisions(workload) {
                 self.skips[revision] = None;

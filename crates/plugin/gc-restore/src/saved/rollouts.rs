@@ -197,11 +197,14 @@ fn of_stateful_set(workload: &Workload<'_>) -> Option<Rollout> {
 
 fn of_daemon_set(workload: &Workload<'_>) -> Option<Rollout> {
     let set = &workload.item.object;
+    let is_on_delete = set.text("spec.updateStrategy.type") == "OnDelete";
     if !counts_outdated_pods(set) {
-        // The status can count the replacements of pods that were deleted before their DaemonSet.
+        // The status can count the replacements of pods that were deleted before their DaemonSet. The revision of those
+        // pods matters if it has used a PVC, or if the user updates the nodes by hand.
         let has_only_new_pods =
             !workload.pods.is_empty() && workload.pods.iter().all(|pod| has_never_started(&pod.object));
-        return (has_only_new_pods && workload.revisions.len() > 1).then_some(Rollout::Inexact);
+        let is_unknown = has_only_new_pods && workload.revisions.len() > 1;
+        return (is_unknown && (workload.has_claims || is_on_delete)).then_some(Rollout::Inexact);
     }
     let revisions = workload.revisions.iter().map(|revision| &revision.object);
     let latest = revisions.clone().max_by_key(|revision| revision.number("revision"));
@@ -212,8 +215,7 @@ fn of_daemon_set(workload: &Workload<'_>) -> Option<Rollout> {
     // All nodes begin with one template.
     let [hash] = Vec::from_iter(earlier)[..] else { return Some(Rollout::Inexact) };
     let revision = revisions.into_iter().find(|revision| revision.label(HASH) == Some(hash));
-    let is_held = set.text("spec.updateStrategy.type") == "OnDelete"
-        && workload.pods.iter().all(|pod| pod.object.label(HASH) == Some(hash));
+    let is_held = is_on_delete && workload.pods.iter().all(|pod| pod.object.label(HASH) == Some(hash));
     Some(match revision.map(template_of) {
         Some(template) if is_held => Rollout::HeldByStrategy(template),
         Some(template) if may_roll_back(workload, hash) => Rollout::RolledBack(template),

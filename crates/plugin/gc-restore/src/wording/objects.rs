@@ -22,7 +22,7 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
         ObjectFinding::RunsAgain => Remark::note(Reason::RunsAgain, "runs again from the beginning"),
         ObjectFinding::RevisionsMissing => Remark::warning(
             Reason::RevisionsMissing,
-            "was paused or in a rollout, and the revisions that it ran are unknown or cannot be made again; new pods \
+            "may have run an earlier revision, which is unknown or cannot be brought back; new pods \
              start on the latest revision, and a paused Deployment starts none",
         ),
         ObjectFinding::Upgraded => Remark::warning(
@@ -38,6 +38,9 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
             Reason::RevisionsMissing,
             "gets its saved spec, whose update strategy can move its old pods to the latest revision",
         ),
+        ObjectFinding::Renumbered => {
+            Remark::routine(Reason::Recreated, "a controller made it; gets its saved revision number")
+        }
         ObjectFinding::FromSnapshot { note, is_confirmed } => {
             Remark::note(Reason::FromSnapshot, note).warning_if(!is_confirmed)
         }

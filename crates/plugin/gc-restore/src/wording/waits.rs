@@ -76,8 +76,8 @@ pub(super) fn failure(failure: &Failure, options: &Options) -> Remark {
             let command = options.same_files.clone().mergeable(&workload.reference().type_and_name());
             Remark::warning(
                 Reason::RevisionsMissing,
-                "held back, because it has claims and was in a rollout, and the revisions that it ran are unknown or \
-                 cannot be made again; to start all pods on the latest revision, which may upgrade their data for good",
+                "held back, because it has PVCs and may have run an earlier revision, which is unknown or cannot be \
+                 brought back; to start all pods on the latest revision, which may upgrade their data for good",
             )
             .with_command(command.namespace(&workload.namespace), options)
         }
