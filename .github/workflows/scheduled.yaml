@@ -19,6 +19,7 @@ jobs:
       matrix:
         include:
           - steps: replays
+          - steps: rollouts
           - steps: new-seeds
           - steps: faults
           - steps: fairness

@@ -28,7 +28,7 @@ const ANSWERS: [&str; 12] = [
     "like_kubectl_selectors",
     "like_kubectl_manifests",
 ];
-const RESCUES: [&str; 4] = ["restore_after_delete", "undo", "trash", "trash_volumes"];
+const RESCUES: [&str; 5] = ["restore_after_delete", "undo", "generated_rollouts", "trash", "trash_volumes"];
 /// The scenarios of the step `chaos`. They include all that docs/dev/hazards.md names.
 pub(super) const CHAOS: [&str; 6] =
     ["mixed", "apiserver-killed", "proxy-truncates", "certificate-rotates", "list-of-300-mb", "restarts"];

@@ -95,6 +95,13 @@ pub(super) fn scheduled() -> Vec<Step> {
             ],
         )
         .needs(&["tools", "build"]),
+        Step::new(
+            "rollouts",
+            &[&format!(
+                "first={NEW_SEED}; ROLLOUTS=$first..$((first+200)) {PROGRAMS} {SUITES} e2e {DAEMON} {CLI} --only generated_rollouts"
+            )],
+        )
+        .needs(&["tools", "build"]),
         Step::new("replays", &[&format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} --only public_replays")])
             .needs(&["tools", "build"]),
         with_servers("kine", "--storage kine"),

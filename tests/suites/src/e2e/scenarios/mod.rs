@@ -25,6 +25,7 @@ mod protection;
 mod references;
 mod reports;
 mod restore;
+mod rollouts;
 mod safety;
 mod secure_port;
 mod simulator;
@@ -56,6 +57,7 @@ pub fn all() -> impl Iterator<Item = &'static Scenario> {
         uninstall::SCENARIOS,
         restore::SCENARIOS,
         undo::SCENARIOS,
+        rollouts::SCENARIOS,
         deleted::SCENARIOS,
         held::SCENARIOS,
         observer::SCENARIOS,

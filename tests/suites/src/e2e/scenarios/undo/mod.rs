@@ -75,8 +75,6 @@ fn undo_on_default_server(world: &World<'_>) -> Result<()> {
         "made_again",
         "stalled_rollouts",
         "stalled_daemons",
-        "ordered_rollout",
-        "manual_rollouts",
         "finished_rollouts",
         "leader_in_endpoints",
     ];

@@ -81,33 +81,13 @@ stalled_rollouts() {
     soon runs deployment '15 15 15 16'
     gc 0 delete statefulset/statefulset deployment/deployment --yes --save saved.yaml
     soon has_no pods
-    # From Kubernetes 1.37, the controller would replace the old pod while it is not ready.
-    gc 1 restore -f saved.yaml --yes --timeout 5s; said "kubectl patch statefulset.apps/statefulset"
-    runs statefulset '15 16' || fail "the rollout has gone on"
-    make_ready pod/statefulset-0
-    gc 0 restore -f saved.yaml --yes
-    soon has statefulset/statefulset .status.observedGeneration 3
-    is statefulset/statefulset .spec.updateStrategy.rollingUpdate.partition 0
-    soon has deployment/deployment .status.updatedReplicas 1
-    soon runs statefulset '15 16'; soon runs deployment '15 15 15 16'
-    gc 0 restore -f saved.yaml --yes; said "Nothing to do"
-    rolls_back statefulset/statefulset; rolls_back deployment/deployment
+    gc 2 restore -f saved.yaml --yes; said "as after kubectl rollout undo"
+    soon runs statefulset '15 15'
+    soon has deployment/deployment .status.replicas 6
+    rolls_back deployment/deployment
 }
 
-ordered_rollout() {
-    begin
-    stalled_set OrderedReady
-    k delete statefulset/statefulset
-    soon has_no pods
-    gc 0 undo statefulset/statefulset --yes &
-    soon has statefulset/statefulset .status.observedGeneration 2
-    make_ready pod/statefulset-0
-    wait $!
-    soon has statefulset/statefulset .status.observedGeneration 3
-    soon runs statefulset '15 16'
-}
-
-# Its controller would replace an old pod that is not ready.
+# The controller would replace an old pod that is not ready.
 stalled_daemons() {
     begin; node a; node b
     workload DaemonSet 'minReadySeconds: 0'
@@ -117,32 +97,9 @@ stalled_daemons() {
     soon runs daemonset '15 16'; soon has daemonset/daemonset .status.updatedNumberScheduled 1
     k delete daemonset/daemonset
     soon has_no pods
-    gc 0 undo daemonset/daemonset --yes &
-    soon has daemonset/daemonset .status.observedGeneration 2
-    runs daemonset '15 15' || fail "the rollout has gone on"
-    for pod in $(k get pods -o name); do make_ready "$pod"; done
-    wait $!
-    soon runs daemonset '15 16'
-    rolls_back daemonset/daemonset
-}
-
-manual_rollouts() {
-    begin
-    node a
-    workload StatefulSet 'replicas: 2, podManagementPolicy: Parallel, updateStrategy: {type: OnDelete}'
-    workload DaemonSet 'updateStrategy: {type: OnDelete}'
-    soon runs statefulset '15 15'; soon runs daemonset 15
-    k set image statefulset/statefulset daemonset/daemonset app=app:16
-    soon has statefulset/statefulset .status.observedGeneration 2
-    soon has daemonset/daemonset .status.observedGeneration 2
-    k delete pod statefulset-1
-    soon runs statefulset '15 16'
-    kubectl delete namespace "$ns"
-    gc 0 undo "namespace/$ns" --yes
-    soon has statefulset/statefulset .status.replicas 2
-    soon has daemonset/daemonset .status.observedGeneration 2
-    soon runs statefulset '15 16'; soon runs daemonset 15
-    is statefulset/statefulset .spec.updateStrategy.type OnDelete
+    gc 2 undo daemonset/daemonset --yes; said "as after kubectl rollout undo"
+    soon runs daemonset '15 15'
+    is daemonset/daemonset .spec.updateStrategy.type RollingUpdate
 }
 
 # No pod is on the earlier revisions any more.
