@@ -55,7 +55,7 @@ fn x10_disk_can_outlive_its_deleted_volume() {
 }
 
 #[test]
-fn x10_required_snapshot_stops_each_run() {
+fn x10_missing_snapshot_stops_each_run() {
     let spec = json!({"replicas": 0, "volumeClaimTemplates": [{"metadata": {"name": "data"}}]});
     let set = json!({"metadata": {"name": "db"}, "spec": spec});
     let site = Site::new(&format!(
@@ -63,10 +63,13 @@ fn x10_required_snapshot_stops_each_run() {
     ));
     site.run("delete pvc --all --yes --save DIR");
     for _ in 0..2 {
-        let output = site.run("restore -f DIR --yes --require-snapshot");
+        let output = site.run("restore -f DIR --yes");
         assert!(output.contains("No VolumeSnapshotClass") && output.ends_with("exit status 3\n"), "{output}");
         assert!(!output.contains("kubectl scale"), "{output}");
     }
+    let output = site.run("restore -f DIR --yes --no-snapshot");
+    assert!(output.contains("kubectl scale statefulset db --replicas=2"), "{output}");
+    assert!(output.ends_with("exit status 0\n"), "{output}");
 }
 
 #[test]

@@ -287,11 +287,23 @@ fn tenant_leaves_the_application_to_an_administrator() {
 }
 
 #[test]
-fn waiting_application_gets_no_disk_before_the_snapshot() {
+fn x10_declined_snapshots_lift_no_hold_for_an_administrator() {
     let site = restored_by_tenant("--no-snapshot");
-    let output = site.run("restore -f DIR --yes");
-    assert!(output.contains("delete --keep-volumes"), "{output}");
-    assert_eq!(site.volumes(), "disk-data-master-0 Retain Released, disk-data-replica-0 Retain Released");
+    assert!(!has_set(&site, "master") && !has_set(&site, "replica"));
+}
+
+#[test]
+fn x10_waiting_application_gets_no_disk_even_without_snapshots() {
+    for flags in ["", "--no-snapshot", "--no-snapshot --replace"] {
+        let site = restored_by_tenant("");
+        for name in ["master", "replica"] {
+            let spec = json!({"replicas": 1, "volumeClaimTemplates": [{"metadata": {"name": "data"}}]});
+            site.apply(&format!("post {SETS} {}", json!({"metadata": {"name": name}, "spec": spec})));
+        }
+        let output = site.run(&format!("restore -f DIR --yes {flags}"));
+        assert!(output.contains("delete --keep-volumes"), "{output}");
+        assert_eq!(site.volumes(), "disk-data-master-0 Retain Released, disk-data-replica-0 Retain Released");
+    }
 }
 
 #[test]

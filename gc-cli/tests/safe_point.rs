@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use gc_tests::sim::{ApiServer, Effect, FaultRule};
 use serde_json::{Value, json};
 
-use crate::storage::{CLAIMS, Site, patch, path, text};
+use crate::storage::{CLAIMS, Site, is_terminating, patch, path, text};
 
 const WIDGET: &str = "/apis/example.com/v1/namespaces/shop/widgets/db";
 const SNAPSHOTS: &str = "/apis/snapshot.storage.k8s.io/v1/namespaces/shop/volumesnapshots";
@@ -158,4 +158,58 @@ fn x10_stopped_sets_are_named_after_one_failed_list() {
     });
     let steps = ["cafe --replicas=1 -n cafe", "shop --replicas=2 -n shop", "statefulset bank"];
     assert_eq!(steps.map(|step| output.contains(step)), [true, true, false], "{output}");
+}
+
+const DELETE_CLASS: &str = "delete volumesnapshotclasses.snapshot.storage.k8s.io/copies";
+
+/// The arguments of the printed command that has `flag`.
+#[track_caller]
+pub fn way_on(output: &str, flag: &str) -> String {
+    let mut commands = output.lines().filter_map(|line| line.trim_start().strip_prefix("kubectl gc "));
+    let command = commands.find(|command| command.contains(flag)).expect(output);
+    let words = command.split(' ').filter(|word| !word.starts_with("--kubeconfig"));
+    Vec::from_iter(words).join(" ")
+}
+
+fn has_database(site: &Site) -> bool {
+    let database = site.front.with(|server| server.object("widgets.example.com", "shop", "db"));
+    database.is_some_and(|database| !is_terminating(&database))
+}
+
+/// A running database whose finalizer may erase its disk.
+fn database_with_finalizer() -> Site {
+    let site = database_with_disks(&["data".into()]);
+    site.apply("uses pod/db-0 @shop data");
+    let finalizer = json!({"metadata": {"finalizers": ["example.com/drop-tables"]}});
+    site.front.with(|server| patch(server, WIDGET, &finalizer));
+    site
+}
+
+#[test]
+fn x10_yes_runs_no_finalizer_without_a_snapshot() {
+    for obstacle in [DELETE_CLASS, "delete persistentvolumeclaim/data @shop"] {
+        let site = database_with_finalizer();
+        site.apply(obstacle);
+        let output = site.run("delete widget/db --keep-volumes --yes --wait=false --save DIR");
+        assert!(has_database(&site) && output.ends_with("exit status 3\n"), "{output}");
+        assert_eq!(site.volumes(), "disk-data Delete Bound", "{output}");
+
+        let output = site.run(&format!("{} --yes", way_on(&output, "--allow-data-loss")));
+        assert!(!has_database(&site) && output.contains("may have erased their data"), "{output}");
+        assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+    }
+}
+
+#[test]
+fn x10_yes_starts_nothing_without_a_snapshot_class() {
+    for command in ["restore -f DIR", "undo widget/db pvc/data --save DIR"] {
+        let site = deleted_database();
+        site.apply(DELETE_CLASS);
+        let output = site.run(&format!("{command} --yes"));
+        assert!(!has_database(&site) && output.ends_with("exit status 3\n"), "{output}");
+
+        let output = site.run(&format!("{} --yes", way_on(&output, "--no-snapshot")));
+        assert!(has_database(&site) && output.contains("will get the only copy"), "{output}");
+        assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+    }
 }

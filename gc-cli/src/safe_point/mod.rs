@@ -67,8 +67,9 @@ impl Disk {
         self.has_ambiguous_class = self.class.is_none() && !classes_of(&self.volume, classes).is_empty();
     }
 
-    pub(crate) fn is_unconfirmed(&self) -> bool {
-        matches!(self.state, State::Unconfirmed(_))
+    /// Whether its snapshot has failed, or could not be taken.
+    pub(crate) fn lacks_snapshot(&self) -> bool {
+        matches!(self.state, State::OnlyCopy | State::Unconfirmed(_))
     }
 
     /// Whether a new read shows the content of its snapshot, with the policy Retain.

@@ -1,4 +1,5 @@
-//! What the user has agreed to, for which disk. With `--yes`, a warning before the harm counts as agreement.
+//! What the user has agreed to, for which disk. With `--yes`, a warning before the harm counts as agreement. To go on
+//! without a snapshot, the user also has to pass the flag that says so.
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
@@ -24,11 +25,11 @@ pub enum Harm {
 /// Why one disk may come to harm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
-    /// A command has said that the application gets the only copy, and no snapshot was possible.
+    /// A command has said that the application gets the only copy, and the user has passed `--no-snapshot`.
     OnlyCopy,
     /// A command has said that an empty disk can be copied over this one.
     EmptyPeer,
-    /// `delete` has said that a finalizer may erase it, and no snapshot was possible.
+    /// `delete` has said that a finalizer may erase it, and the user has passed `--allow-data-loss`.
     Finalizer,
     /// The rescue of a planned deletion has ended by itself.
     PlannedEnd,
@@ -40,7 +41,8 @@ pub enum Reason {
 impl World {
     /// Call this for each line that a command has printed so far.
     pub fn read_warning(&mut self, server: &ApiServer, line: &str) {
-        let may_lack_snapshot = !self.setup.can_take_snapshots() || self.is_tenant;
+        let is_impossible = !self.setup.can_take_snapshots() || self.is_tenant;
+        let may_lack_snapshot = is_impossible && self.check.waives_snapshots;
         let phrases = [
             ("the only copy of persistentvolumeclaim", Reason::OnlyCopy, may_lack_snapshot),
             ("over the rescued ones (", Reason::EmptyPeer, !line.contains("To take that risk")),

@@ -38,6 +38,8 @@ pub struct Check {
     pub was_emptied: bool,
     /// Whether the sync has acted during the running command, whose last reads may be outdated then.
     pub has_synced: bool,
+    /// Whether the running command has the flag that lets it go on without a snapshot.
+    pub waives_snapshots: bool,
     /// Whether the running command is `restore`.
     pub is_restoring: bool,
     /// Whether the user or a sync has deleted the application since the accident.

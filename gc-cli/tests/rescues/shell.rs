@@ -30,6 +30,8 @@ pub struct Shell {
     pub failing_request: Option<usize>,
     /// The sync acts during the next command, after this many requests.
     pub sync_after: Option<usize>,
+    /// Whether the user gives up if a snapshot is missing.
+    pub insists_on_snapshots: bool,
     /// How many requests the last command has sent.
     pub requests: usize,
     pub story: String,
@@ -75,6 +77,7 @@ impl Shell {
             status: 0,
             failing_request: None,
             sync_after: None,
+            insists_on_snapshots: false,
             requests: 0,
             story: format!("{setup:?}\n"),
         }
@@ -97,28 +100,31 @@ impl Shell {
     }
 
     /// Returns the output, or `None` if the command was interrupted. If it stops for a late snapshot, the user repeats the
-    /// restore, and gives the snapshots up if the driver fails.
+    /// restore. If no snapshot can be taken, the user runs the printed command that goes on without one.
     pub fn gc(&mut self, arguments: &str, interruption: Option<Interruption>) -> Option<Value> {
         let told_before = self.story.len();
         let output = self.gc_once(arguments, interruption)?;
-        if !self.story[told_before..].contains("add --no-snapshot") {
+        let told = &self.story[told_before..];
+        if !told.contains("a snapshot is missing") {
             return Some(output);
         }
+        let is_deletion = arguments.starts_with("delete");
         let is_hopeless = self.with(|world, _| {
-            world.check.has_unfinished_run = true;
-            world.setup.snapshots == Snapshots::Failing || world.has_snapshot_without_disk
+            world.check.has_unfinished_run |= !is_deletion;
+            !world.setup.can_take_snapshots() || world.is_tenant || world.has_snapshot_without_disk
         });
-        if self.had_error {
+        if self.had_error || self.insists_on_snapshots {
             return Some(output);
         }
-        let mut again = match output["saved"]["file"].as_str() {
-            Some(file) => format!("restore -f {file}"),
-            None => arguments.into(),
-        };
-        if is_hopeless {
-            again += " --no-snapshot";
+        if is_hopeless || is_deletion {
+            let flag = if is_deletion { "--allow-data-loss" } else { "--no-snapshot" };
+            let way_on = printed_command_with(flag, told).expect(&self.story).to_owned();
+            return self.paste(&way_on);
         }
-        self.gc(&again, None)
+        match output["saved"]["file"].as_str() {
+            Some(file) => self.gc(&format!("restore -f {file}"), None),
+            None => self.gc(arguments, None),
+        }
     }
 
     fn gc_once(&mut self, arguments: &str, interruption: Option<Interruption>) -> Option<Value> {
@@ -130,7 +136,9 @@ impl Shell {
         // A busy machine must not make a working snapshot miss the timeout.
         let is_in_vain =
             self.with(|world, _| world.setup.snapshots == Snapshots::Failing && !world.has_driver_recovered);
-        line += if is_in_vain { " --timeout 3s" } else { " --timeout 20s" };
+        if !arguments.contains("--timeout") {
+            line += if is_in_vain { " --timeout 3s" } else { " --timeout 20s" };
+        }
 
         let random = Random::new(self.random.below(1 << 30) as u64);
         let disturbance = self.with(|world, _| {
@@ -138,12 +146,12 @@ impl Shell {
             world.check.has_replaced |= arguments.contains("--replace");
             world.check.is_restoring = arguments.starts_with("restore");
             world.check.has_synced = false;
+            world.check.waives_snapshots =
+                arguments.contains("--no-snapshot") || arguments.contains("--allow-data-loss");
             let may_destroy =
                 arguments.contains("--allow-data-loss") || arguments.contains("--delete-snapshots");
             world.check.is_finishing = arguments.contains("--finish") && !may_destroy;
-            let is_rescuing = !arguments.starts_with("delete")
-                && !arguments.contains("--finish")
-                && !arguments.contains("--no-snapshot");
+            let is_rescuing = !arguments.starts_with("delete") && !arguments.contains("--finish");
             Arc::new(Mutex::new(Disturbance::new(world.setup, random, is_rescuing)))
         });
         disturbance.lock().unwrap().failing_request = self.failing_request.take();
@@ -261,6 +269,12 @@ impl Shell {
         }
         None
     }
+}
+
+/// The command of the plugin that has `flag`, among the lines of the standard error in `told`.
+fn printed_command_with<'a>(flag: &str, told: &'a str) -> Option<&'a str> {
+    let mut commands = told.lines().filter_map(|line| Some(&line[line.find("kubectl gc ")?..]));
+    commands.find(|command| command.contains(flag))
 }
 
 /// The quoted argument of `-p`.

@@ -27,13 +27,15 @@ pub enum Story {
     GoBackToLateCut,
     /// The volumes are retained while the driver destroys their disks.
     DeletionInFlight,
-    /// The snapshots fail, and `--require-snapshot` keeps the older replica from starting.
-    RequiredSnapshot,
+    /// The snapshots fail, so the older replica must not start.
+    FailedSnapshot,
+    /// No VolumeSnapshotClass exists, so the older replica must not start.
+    NoSnapshotClass,
     /// Only its pods lead from a custom resource to the disks that its finalizer wipes, and they cannot be listed.
     UnlistedPods,
 }
 
-pub const ALL: [Story; 10] = {
+pub const ALL: [Story; 11] = {
     use Story::*;
     [
         Restore,
@@ -44,7 +46,8 @@ pub const ALL: [Story; 10] = {
         GoBack,
         GoBackToLateCut,
         DeletionInFlight,
-        RequiredSnapshot,
+        FailedSnapshot,
+        NoSnapshotClass,
         UnlistedPods,
     ]
 };
@@ -94,9 +97,10 @@ impl Story {
             Story::Tenant => Setup { accident: Accident::Application, has_tenant: true, ..REPLICAS },
             Story::Replace => Setup { replicas: 1, ..REPLICAS },
             Story::ConflictingReplace => Setup { replicas: 1, faults: Faults::Conflicts, ..REPLICAS },
-            Story::GoBackToLateCut | Story::RequiredSnapshot => {
+            Story::GoBackToLateCut | Story::FailedSnapshot => {
                 Setup { snapshots: Snapshots::Failing, ..REPLICAS }
             }
+            Story::NoSnapshotClass => Setup { snapshots: Snapshots::NoClass, ..REPLICAS },
             Story::DeletionInFlight => Setup {
                 accident: Accident::Application,
                 late_start: Some(LateStart {
@@ -132,7 +136,10 @@ impl Story {
         let restore = user.restore_command();
         match self {
             Story::Restore => restore,
-            Story::RequiredSnapshot => restore + " --require-snapshot",
+            Story::FailedSnapshot | Story::NoSnapshotClass => {
+                user.shell.insists_on_snapshots = true;
+                restore
+            }
             Story::DeletionInFlight => {
                 // The second run has not seen the release.
                 user.shell.gc(&user.rescue.clone(), None);
@@ -187,9 +194,11 @@ impl Story {
             Story::GoBack => world.judge_going_back(server),
             Story::DeletionInFlight if output.items("claims").len() == world.setup.replicas => {}
             Story::DeletionInFlight => world.check.violations.push("NoAccount: a claim has no state".into()),
-            Story::RequiredSnapshot
+            Story::FailedSnapshot | Story::NoSnapshotClass
                 if world.application().get(server, "db").is_none() && CLAIM.list(server).len() == 2 => {}
-            Story::RequiredSnapshot => world.check.violations.push("NotStopped: at the safe point".into()),
+            Story::FailedSnapshot | Story::NoSnapshotClass => {
+                world.check.violations.push("NotStopped: at the safe point".into())
+            }
             Story::UnlistedPods if world.check.wiped.is_empty() => {
                 world.check.violations.push("NotDeleted: the finalizer has not run".into());
             }

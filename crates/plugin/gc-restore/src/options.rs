@@ -20,10 +20,8 @@ pub struct Options {
     pub choose_status: bool,
     /// Whether the caller replaces the [newcomers](crate::Restore::newcomers).
     pub replaces: bool,
-    /// Whether the user has declined snapshots, so that a running application may get the only copy of a disk.
+    /// Whether the user has declined snapshots, so that an application gets the only copy of its disks.
     pub declines_snapshots: bool,
-    /// Whether no application may start without a snapshot of each of its disks, whatever the user answers.
-    pub requires_snapshots: bool,
     /// The UIDs of the objects that were not saved at their deletion, such as the output of `kubectl get`.
     pub exported: BTreeSet<String>,
     /// Restore only the objects at these positions, with their dependents, volumes, namespaces and definitions.
@@ -57,7 +55,6 @@ impl Default for Options {
             choose_status: false,
             replaces: false,
             declines_snapshots: false,
-            requires_snapshots: false,
             exported: BTreeSet::new(),
             selected: None,
             named: BTreeSet::new(),

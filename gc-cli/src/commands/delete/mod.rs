@@ -1,5 +1,6 @@
 //! `kubectl gc delete`: shows the plan of a deletion, asks, saves the objects, and deletes them in stages.
 
+mod again;
 mod checks;
 mod consent;
 mod dependents;

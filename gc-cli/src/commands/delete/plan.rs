@@ -162,7 +162,7 @@ impl Change for Plan<'_> {
         let price = consent::price_of_including(cluster, &selected.request, survey, flags, out)?;
         checks::check_stranded(cluster, survey, flags, &|_| false, price, out.style)?;
         if let Some(kept_volumes) = kept_volumes {
-            kept_volumes.exposed.announce(out);
+            kept_volumes.exposed.check(cluster, flags, out)?;
         }
         self.check_hook(cluster, out.style)
     }

@@ -69,6 +69,12 @@ impl Arguments {
         self.command_for_all().words((!is_decided).then_some("--replace"))
     }
 
+    /// The same restore, which lets the application have the only copy of its disks.
+    pub(super) fn without_snapshots(&self) -> Command {
+        let switches = self.switches.iter().filter(|switch| *switch != "--no-snapshot");
+        self.files_only().words(&self.selection).words(switches).word("--no-snapshot")
+    }
+
     /// The same restore, with the claims from their snapshots. That cannot be combined with `--replace`.
     pub(super) fn going_back(&self) -> Command {
         let switches = self.switches.iter().filter(|it| *it != "--replace" && *it != "--from-snapshots");
@@ -109,7 +115,6 @@ fn switches(settings: &Settings) -> Vec<String> {
         include_finished,
         include_status,
         no_snapshot,
-        require_snapshot,
         // Neither changes what is restored.
         save: _,
         timeout: _,
@@ -120,7 +125,6 @@ fn switches(settings: &Settings) -> Vec<String> {
         include_finished.then_some("--include-finished"),
         include_status.map(|is_on| if is_on { "--include-status" } else { "--include-status=false" }),
         no_snapshot.then_some("--no-snapshot"),
-        require_snapshot.then_some("--require-snapshot"),
     ];
     all.into_iter().flatten().map(String::from).collect()
 }

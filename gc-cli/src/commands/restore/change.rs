@@ -12,7 +12,6 @@ use crate::cluster::ClusterView;
 use crate::driver::{Change, Rehearsal, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::safe_point::Disk;
 use crate::volumes::mounts::Unmounting;
 
 impl Change for Plan<'_> {
@@ -43,8 +42,8 @@ impl Change for Plan<'_> {
         self.holds.explain(self.arguments, out);
         mixed::warn_about_named(&self.restore, out);
         self.warn_about_running(out);
-        if self.settings.require_snapshot {
-            safe_point::explain_requirement(self, out);
+        if !self.settings.no_snapshot {
+            safe_point::name_disks_without_class(&self.disks, out);
         }
         safe_point::advise_stopping_operators(&self.restore, out);
         // With newer objects, the pause is among the steps at the end.
@@ -66,10 +65,7 @@ impl Change for Plan<'_> {
         parts
             .map(|(verb, number)| format!("{verb} {}", print::count(number)))
             .reduce(|a, b| format!("{a} and {b}"))
-            .or_else(|| {
-                let is_due = |disk: &Disk| disk.class.is_some() || self.settings.require_snapshot;
-                self.disks.iter().any(is_due).then(|| "take the snapshots".into())
-            })
+            .or_else(|| safe_point::question(&self.disks).map(String::from))
     }
 
     /// Only replacements are critical: another object that fails stops only those that need it. The server's errors change the plan.

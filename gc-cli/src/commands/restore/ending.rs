@@ -89,7 +89,12 @@ fn report_stop(
     if plan.has_reached_safe_point() {
         safe_point::advise_continuing(cluster, plan, out);
     }
-    plan.advise_restart(cluster, None, out);
+    let is_any_waiting = account.claims.iter().any(|claim| claim.outcome == Outcome::Waiting);
+    if is_any_waiting || !plan.has_reached_safe_point() {
+        plan.advise_restart(cluster, None, out);
+    } else if let Some(restart) = plan.unmounting.restart("Only then start the application again:") {
+        out.conclude(restart);
+    }
     if let Some(resume) = syncs.resume() {
         out.conclude(resume);
     }

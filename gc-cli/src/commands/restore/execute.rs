@@ -26,10 +26,8 @@ const UNMARK_ATTEMPTS_MAX: usize = 5;
 
 /// How far the requests have come.
 pub(super) enum Progress {
-    /// The next write gives an application the only copy of a disk.
+    /// An application is about to get the only copy of a disk.
     AtSafePoint,
-    /// The same, and the user has ruled that out.
-    Refused,
     /// What has become of each object.
     Done(Vec<Entry>),
 }
@@ -55,23 +53,16 @@ pub(super) fn run(
     let is_dry_run = confirmation.dry_run != DryRun::None;
     let mut progress = driver.reborrow().run(plan, confirmation, cluster, out);
     while let Ok(Some(Progress::AtSafePoint)) = progress {
-        // `--yes` has agreed to a plan that had this snapshot.
-        if confirmation.yes && plan.disks.iter().any(Disk::is_unconfirmed) {
+        // With `--yes`, nobody may have read that a snapshot is missing, so that risk needs a flag of its own.
+        if confirmation.yes && !plan.settings.no_snapshot {
             break;
         }
         progress = driver.reborrow().run(&mut Start(plan), confirmation, cluster, out);
     }
     let run = match progress {
-        Ok(Some(Progress::Done(result))) if !plan.leaves_unconfirmed_disk() => Run::Done(result),
-        Ok(Some(_)) => {
-            let hint = if plan.settings.require_snapshot {
-                "to go on without it, use --no-snapshot in place of --require-snapshot"
-            } else {
-                "to go on without it, add --no-snapshot"
-            };
-            Run::Stopped(
-                Failure::refused("the application must not start, because a snapshot is missing").hint(hint),
-            )
+        Ok(Some(Progress::Done(result))) => Run::Done(result),
+        Ok(Some(Progress::AtSafePoint)) => {
+            Run::Stopped(Failure::refused("the application must not start, because a snapshot is missing"))
         }
         Ok(None) if is_dry_run => return Run::Dry,
         Ok(None) => Run::NothingToDo,
@@ -102,7 +93,7 @@ impl Change for Start<'_, '_> {
     }
 
     fn question(&self) -> Option<String> {
-        Some("start it now".into())
+        Some("go on without a snapshot".into())
     }
 
     fn apply(
@@ -128,7 +119,6 @@ impl Plan<'_> {
                     continue;
                 }
                 GatedStep::Ask => return Progress::AtSafePoint,
-                GatedStep::Refuse => return Progress::Refused,
             };
             match step {
                 Step::Read(targets) => read(cluster, &mut self.restore, &targets),
@@ -151,12 +141,6 @@ impl Plan<'_> {
                 Step::Done(result) => return Progress::Done(result),
             }
         }
-    }
-
-    /// Whether a planned snapshot is missing for an application that somebody else starts, and would after a success.
-    fn leaves_unconfirmed_disk(&self) -> bool {
-        let mut disks = self.disks.iter().zip(&self.handovers);
-        disks.any(|(disk, handover)| disk.is_unconfirmed() && handover.receivers.is_empty())
     }
 
     /// Says each reason once. What the user has to do comes last, where it stays on the screen.
@@ -255,7 +239,7 @@ impl Plan<'_> {
             self.restore.confirm_snapshot(&self.handovers[*index].claim);
         }
         let reached: Vec<&Disk> = due.into_iter().map(|index| &self.disks[index]).collect();
-        safe_point::show_risks(cluster, &reached, self.settings.require_snapshot, out);
+        safe_point::show_risks(cluster, &reached, self.settings.no_snapshot, out);
     }
 }
 

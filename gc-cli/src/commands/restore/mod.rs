@@ -95,14 +95,10 @@ pub(crate) struct Settings {
     /// Also create the ReplicaSets, ControllerRevisions, Pods and Jobs that their controller would replace.
     #[arg(long)]
     include_controlled: bool,
-    /// Take no snapshot of a rescued disk before an operator or StatefulSets with several replicas get it, even if
-    /// they are running.
+    /// Let an operator, or StatefulSets with several replicas, get rescued disks without a snapshot. Without this flag,
+    /// --yes stops if a snapshot fails or cannot be taken.
     #[arg(long)]
     no_snapshot: bool,
-    /// Start no operator and no StatefulSets with several replicas without a snapshot of each rescued disk, even with
-    /// --yes.
-    #[arg(long, conflicts_with = "no_snapshot")]
-    require_snapshot: bool,
     /// Also create finished Jobs, Pods and custom resources, such as a Restore. They run again.
     #[arg(long)]
     include_finished: bool,
@@ -129,7 +125,6 @@ impl Settings {
         options.choose_status = self.include_status.is_none();
         options.replaces = self.replace;
         options.declines_snapshots = self.no_snapshot;
-        options.requires_snapshots = self.require_snapshot;
         options.timeout = self.timeout;
         options.now_s = cluster.now_s();
         options

@@ -51,7 +51,7 @@ fn advise_deleting(plan: &Plan<'_>, out: &mut Report<'_>) -> bool {
 
 /// The applications that keep `--replace` from their claims. The files lack them, or they were never deleted.
 fn to_stop<'p>(plan: &'p Plan<'_>) -> BTreeSet<&'p Key> {
-    let refused = failed_with(plan, Reason::NotReplaced).into_iter().filter(|_| !plan.settings.no_snapshot);
+    let refused = failed_with(plan, Reason::NotReplaced);
     plan.restore.running_with(refused).into_iter().collect()
 }
 

@@ -207,7 +207,7 @@ impl<'a> Plan<'a> {
         true
     }
 
-    /// With `--no-snapshot`, an application that has gone on without its disks can get them.
+    /// An application that still runs gets a disk as soon as its PVC is back, so `--no-snapshot` warns before the question.
     pub(super) fn warn_about_running(&self, out: &mut Report<'_>) {
         let claims =
             self.handovers.iter().filter(|handover| handover.receivers.is_empty()).map(|it| &it.claim);

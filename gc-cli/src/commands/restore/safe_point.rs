@@ -8,12 +8,11 @@ use gc_restore::{Account, Action, Entry, Handover, Key, Outcome, Reason, Restore
 
 use super::plan::Plan;
 use crate::cluster::Cluster;
-use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
 use crate::safe_point::{Disk, State, ambiguity, claim_names};
 use crate::volumes::MountingPods;
-use crate::volumes::{name_claims, replica_risk};
+use crate::volumes::replica_risk;
 
 pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
     let classes: BTreeSet<String> =
@@ -27,23 +26,21 @@ pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
     }
 }
 
-/// Before the question: where `--require-snapshot` stops the command, and where it has no effect.
-pub(super) fn explain_requirement(plan: &Plan<'_>, out: &mut Report<'_>) {
-    let without_class = claim_names(plan.disks.iter().filter(|disk| disk.class.is_none()), out.style);
-    if !without_class.is_empty() {
-        out.tell(&format!(
-            "No VolumeSnapshotClass fits {without_class}, so --require-snapshot stops before the application starts."
-        ));
+/// Before the question, because the user may want to create a VolumeSnapshotClass first.
+pub(super) fn name_disks_without_class(disks: &[Disk], out: &mut Report<'_>) {
+    let names = claim_names(disks.iter().filter(|disk| disk.class.is_none()), out.style);
+    if !names.is_empty() {
+        out.tell(&format!("No VolumeSnapshotClass fits {names}, so no snapshot can be taken."));
     }
-    let mut others = Vec::from_iter(plan.entries.iter().filter(|entry| entry.action == Action::Create));
-    others.retain(|entry| entry.remarks.iter().any(|remark| remark.kind == Reason::VolumeRebound));
-    others.retain(|entry| plan.handovers.iter().all(|handover| handover.claim != entry.key));
-    let others = name_claims(others.iter().map(|entry| [&*entry.key.namespace, &*entry.key.name]), out.style);
-    if !others.is_empty() {
-        out.tell(&format!(
-            "No snapshot is taken of {others}: only an operator or several replicas need one."
-        ));
+}
+
+/// The action of a plan whose objects are all back. `None` if no disk waits for its safe point.
+pub(super) fn question(disks: &[Disk]) -> Option<&'static str> {
+    if disks.is_empty() {
+        return None;
     }
+    let has_class = disks.iter().any(|disk| disk.class.is_some());
+    Some(if has_class { "take the snapshots" } else { "continue the rescue" })
 }
 
 /// A sentence about the pods that run on these disks now. `None` if the lists show none.
@@ -69,7 +66,7 @@ fn users<'a>(
 }
 
 /// Says what the application can do to the `disks` that have just reached the safe point.
-pub(super) fn show_risks(cluster: &Cluster, disks: &[&Disk], is_required: bool, out: &mut Report<'_>) {
+pub(super) fn show_risks(cluster: &Cluster, disks: &[&Disk], is_declined: bool, out: &mut Report<'_>) {
     let mut sentences = Vec::from_iter(ambiguity(disks.iter().copied()));
     let unconfirmed = disks.iter().find_map(|disk| match &disk.state {
         State::Unconfirmed(cause) => Some(format!("The snapshot of {} is unconfirmed: {cause}.", disk.claim)),
@@ -78,8 +75,8 @@ pub(super) fn show_risks(cluster: &Cluster, disks: &[&Disk], is_required: bool, 
     let doubt = if unconfirmed.is_some() { "what may be " } else { "" };
     sentences.extend(unconfirmed);
     let only_copies = claim_names(disks.iter().copied().filter(|disk| disk.state != State::Cut), out.style);
-    if !only_copies.is_empty() && !is_required {
-        let verb = if doubt.is_empty() { "will" } else { "would" };
+    if !only_copies.is_empty() {
+        let verb = if is_declined { "will" } else { "would" };
         sentences.push(format!("The application {verb} get {doubt}the only copy of {only_copies}."));
     }
     sentences.extend(users(cluster, disks.iter().copied(), out.style));
@@ -93,12 +90,14 @@ pub(super) fn show_risks(cluster: &Cluster, disks: &[&Disk], is_required: bool, 
 pub(super) fn advise_continuing(cluster: &Cluster, plan: &Plan<'_>, out: &mut Report<'_>) {
     let users = users(cluster, plan.disks.iter(), out.style);
     let users = users.unwrap_or_else(|| "No pod runs on the disks at the moment.".into());
-    let needs_snapshot = plan.settings.require_snapshot || plan.disks.iter().any(Disk::is_unconfirmed);
-    let condition = if needs_snapshot { "a snapshot can be taken" } else { "you have copied the data" };
-    let text = format!("{users} When {condition}, continue");
-    match plan.source {
-        Some(_) => out.todo(&format!("{text}:"), plan.arguments.command()),
-        None => out.conclude(Finding::new(Topic::Todo, format!("{text} with the same command."))),
+    if plan.settings.no_snapshot {
+        out.todo(&format!("{users} When you have copied the data, continue:"), plan.arguments.command());
+        return;
+    }
+    out.todo(&format!("{users} When a snapshot can be taken, continue:"), plan.arguments.command());
+    if plan.disks.iter().any(Disk::lacks_snapshot) {
+        let text = "Or copy the data yourself, because the application can overwrite it, and go on without a snapshot:";
+        out.todo(text, plan.arguments.without_snapshots());
     }
 }
 

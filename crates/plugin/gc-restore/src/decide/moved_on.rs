@@ -27,7 +27,7 @@ pub(crate) fn objection(view: &View<'_>, item: &Item) -> Option<Objection> {
     if item.key.kind() != CLAIM {
         return objection_to_workload(view, item);
     }
-    if !view.lacks_disk(&item.key) || view.options.declines_snapshots {
+    if !view.lacks_disk(&item.key) {
         return None;
     }
     let search = || view.order.receivers.keys().filter(|key| is_newer(view, key)).cloned().collect();
@@ -69,7 +69,7 @@ fn objection_to_newer_disks(view: &View<'_>, item: &Item) -> Option<Objection> {
 
 /// Why `--replace` leaves a claim alone. A snapshot needs a bound claim, and running pods would be faster.
 pub(crate) fn objection_to_replacing(view: &View<'_>, item: &Item) -> Option<Objection> {
-    if item.key.kind() != CLAIM || view.options.declines_snapshots {
+    if item.key.kind() != CLAIM {
         return None;
     }
     objection(view, item)
@@ -201,8 +201,7 @@ pub(crate) fn newer_objects<'a>(view: &View<'a>) -> BTreeSet<&'a Key> {
         found.extend(fresh_controller(view, item));
         found.extend(claims_on_newer_disks(view, &item.key));
         let Some(claims) = view.order.receivers.get(&item.key) else { continue };
-        let is_obstacle = handover::is_recreated(view, item)
-            || is_newer(view, &item.key) && !view.options.declines_snapshots;
+        let is_obstacle = handover::is_recreated(view, item) || is_newer(view, &item.key);
         if is_obstacle && claims.iter().any(|claim| view.lacks_disk(claim)) {
             found.insert(&item.key);
             found.extend(claims.iter().filter(|claim| is_newer_claim(view, claim)));

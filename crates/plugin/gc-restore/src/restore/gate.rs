@@ -26,8 +26,6 @@ pub enum GatedStep {
     Snapshot(Vec<Key>),
     /// Asks whether an application may get the only copy of a disk, and calls [`Restore::accept_only_copies`] or stops.
     Ask,
-    /// Stops, because the user requires a snapshot that is missing.
-    Refuse,
 }
 
 #[derive(Default)]
@@ -143,18 +141,16 @@ impl Restore {
 
     /// `None` if the restore goes on.
     fn release_held(&mut self) -> Option<GatedStep> {
-        let is_required = self.options.requires_snapshots;
-        let objection = match self.gate.held.as_ref()? {
-            Held::Start if self.gate.only_copies().next().is_none() => None,
-            Held::Start => Some(if is_required { GatedStep::Refuse } else { GatedStep::Ask }),
+        let needs_agreement = match self.gate.held.as_ref()? {
+            Held::Start => self.gate.only_copies().next().is_some(),
             // Somebody else starts these applications, and would do so after a success.
             Held::End(_) => {
                 let is_exposed = self.gate.only_copies().any(|disk| disk.handover.receivers.is_empty());
-                (is_required && is_exposed).then_some(GatedStep::Refuse)
+                is_exposed && !self.options.declines_snapshots
             }
         };
-        if objection.is_some() {
-            return objection;
+        if needs_agreement {
+            return Some(GatedStep::Ask);
         }
         match self.gate.held.take()? {
             Held::End(result) => Some(GatedStep::Step(Step::Done(result))),
@@ -174,9 +170,6 @@ impl Restore {
 
     /// Records the answer yes to [`GatedStep::Ask`].
     pub fn accept_only_copies(&mut self) {
-        if self.options.requires_snapshots {
-            return;
-        }
         for disk in self.gate.disks.iter_mut().filter(|disk| disk.stage == Stage::OnlyCopy) {
             disk.stage = Stage::Accepted;
         }

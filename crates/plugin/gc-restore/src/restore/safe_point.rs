@@ -177,7 +177,7 @@ impl Restore {
             self.archive.item(claim).is_some_and(|saved| VolumeClaim::new(&saved.object).was_bound())
         });
         let unsaved = self.unsaved_waiting_claims();
-        if hidden.is_empty() && unsaved.is_empty() || self.options.declines_snapshots {
+        if hidden.is_empty() && unsaved.is_empty() {
             return;
         }
         for index in self.created() {
@@ -283,8 +283,7 @@ impl Restore {
             let Some(volume) = volume_with_data(view, &item.key) else { continue };
             // An earlier run was interrupted before the snapshot.
             let is_rescued = Marks::of(&volume).has_rescue()
-                || self.options.requires_snapshots
-                    && view.staying(&item.key).is_some_and(|it| !is_same(&item.object, it));
+                || view.staying(&item.key).is_some_and(|it| !is_same(&item.object, it));
             let is_left = is_rescued
                 && !view.lacks_disk(&item.key)
                 && !self.live.copied_volumes.contains(&key.name)

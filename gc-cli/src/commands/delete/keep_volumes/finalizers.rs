@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::args::Format;
 use crate::cluster::{Cluster, map_in_parallel};
-use crate::commands::delete::Flags;
+use crate::commands::delete::{Flags, again};
 use crate::driver::Sender;
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
@@ -29,6 +29,8 @@ pub(crate) struct Exposed {
     disks: Vec<Disk>,
     /// The custom resources with such a finalizer.
     erasers: BTreeSet<String>,
+    /// Whether the PVC of one of the disks is terminating.
+    has_terminating_claim: bool,
 }
 
 impl Exposed {
@@ -36,21 +38,30 @@ impl Exposed {
         let mut exposed = Exposed::default();
         let mounting_pods = MountingPods::new(cluster);
         let found = map_in_parallel(pairs.iter().collect(), |Pair { volume, claim }| {
-            // No snapshot can be taken of a terminating claim.
-            let claim = claim.filter(|claim| !claim.is_terminating())?;
+            let claim = (*claim)?;
             Some((
                 volume,
                 claim,
                 reach.erasers_of(claim, || mounting_pods.of(claim.namespace(), claim.name())),
             ))
         });
+        let mut terminating = Vec::new();
         for (volume, claim, erasers) in found.into_iter().flatten() {
-            if !erasers.is_empty() {
-                exposed.erasers.extend(erasers.iter().map(|eraser| eraser.shown(&cluster.namespace)));
-                exposed.disks.push(Disk::new(claim.namespace(), claim.name(), Value::clone(volume)));
+            if erasers.is_empty() {
+                continue;
+            }
+            exposed.erasers.extend(erasers.iter().map(|eraser| eraser.shown(&cluster.namespace)));
+            let disk = Disk::new(claim.namespace(), claim.name(), Value::clone(volume));
+            if claim.is_terminating() {
+                terminating.push(disk);
+            } else {
+                exposed.disks.push(disk);
             }
         }
         safe_point::choose_classes(cluster, &mut exposed.disks)?;
+        // The snapshot controller takes no snapshot of a terminating PVC, so these disks get no class.
+        exposed.has_terminating_claim = !terminating.is_empty();
+        exposed.disks.append(&mut terminating);
         Ok(exposed)
     }
 
@@ -62,20 +73,39 @@ impl Exposed {
         )
     }
 
-    /// Before the question, in any format.
-    pub(crate) fn announce(&self, out: &mut Report<'_>) {
+    /// Names the risk before the question, in any format. Fails if a disk can get no snapshot, unless the user accepts
+    /// losses.
+    pub(crate) fn check(
+        &self,
+        cluster: &Cluster,
+        flags: &Flags,
+        out: &mut Report<'_>,
+    ) -> Result<(), Failure> {
         let (copied, others): (Vec<&Disk>, Vec<&Disk>) =
             self.disks.iter().partition(|disk| disk.class.is_some());
         if !copied.is_empty() {
             out.tell(&format!("{} A snapshot of each is taken first.", self.risk(copied, out.style)));
         }
-        if !others.is_empty() {
-            let cause = safe_point::ambiguity(&self.disks).unwrap_or_else(|| {
-                "Retain does not prevent that, and no VolumeSnapshotClass was found, so make a backup first.".into()
-            });
-            out.empty_line();
-            out.show("", &Finding::new(Topic::Warning, format!("{} {cause}", self.risk(others, out.style))));
+        if others.is_empty() {
+            return Ok(());
         }
+        let text = format!("{} {}", self.risk(others, out.style), self.obstacle());
+        out.empty_line();
+        out.show("", &Finding::new(Topic::Warning, text));
+        if flags.allow_data_loss {
+            return Ok(());
+        }
+        let failure = Failure::refused("nothing was deleted, because a snapshot is missing");
+        Err(with_way_on(failure, cluster, flags, out.style))
+    }
+
+    /// The sentence that says why a disk can get no snapshot.
+    fn obstacle(&self) -> String {
+        if self.has_terminating_claim {
+            return "Retain does not prevent that, and a terminating PVC can get no snapshot.".into();
+        }
+        safe_point::ambiguity(&self.disks)
+            .unwrap_or_else(|| "Retain does not prevent that, and no VolumeSnapshotClass was found.".into())
     }
 
     pub(crate) fn is_due(&self) -> bool {
@@ -102,9 +132,8 @@ impl Exposed {
             if let State::Unconfirmed(cause) = &disk.state
                 && !flags.allow_data_loss
             {
-                return Err(Failure::refused(format!("the snapshot of {} is unconfirmed", disk.claim))
-                    .because(cause.as_str())
-                    .hint("to delete without it, add --allow-data-loss"));
+                let failure = Failure::refused(format!("the snapshot of {} is unconfirmed", disk.claim));
+                return Err(with_way_on(failure.because(cause.as_str()), cluster, flags, out.style));
             }
         }
         let mut uncopied = self.disks.iter().filter(|disk| disk.state != State::Cut).peekable();
@@ -146,4 +175,9 @@ impl Exposed {
     pub(super) fn to_json(&self) -> Option<Value> {
         (!self.disks.is_empty()).then(|| self.disks.iter().map(Disk::to_json).collect())
     }
+}
+
+fn with_way_on(failure: Failure, cluster: &Cluster, flags: &Flags, style: &Style) -> Failure {
+    let command = again::allowing_data_loss(cluster, flags);
+    failure.hint_to_run("to delete without it, make a backup first, and run:", command, style)
 }
