@@ -316,6 +316,13 @@ impl Restore {
     /// Decides what to do next. `now` is the time since [`Restore::new`]. Unlike [`Restore::gated_step`], this starts an
     /// application without waiting for its snapshots.
     pub fn step(&mut self, now: Duration) -> Step {
+        // A snapshot's data can be destroyed at any moment, so these patches wait for no further read.
+        let urgent = self.patches_that_retain_contents();
+        if !urgent.is_empty() {
+            self.is_verified = false;
+            self.has_read_applications = false;
+            return Step::Write(urgent);
+        }
         if self.owners_read_at.is_some_and(|read_at| OWNER_AGE_MAX < now.saturating_sub(read_at)) {
             let related = self.related();
             self.live

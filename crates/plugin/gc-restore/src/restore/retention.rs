@@ -9,6 +9,9 @@ use serde_json::Value;
 
 use super::Restore;
 use crate::decide::replace::Newcomer;
+use crate::decide::request::request;
+use crate::decide::write::Write;
+use crate::decide::{Next, decide};
 use crate::disks::outcome::{made_from_snapshot, new_volume_of};
 use crate::disks::sharers;
 use crate::disks::snapshots::source_key;
@@ -44,6 +47,30 @@ impl Restore {
             contents.extend(own.into_iter().chain(others).map(|content| (Key::of(content), content.clone())));
         }
         contents.into_values().collect()
+    }
+
+    /// The patches for the VolumeSnapshotContents that have got the policy Delete again since the plan. Their
+    /// preconditions make them safe even if other reads are missing or stale.
+    pub(super) fn patches_that_retain_contents(&self) -> Vec<Write> {
+        // Each read ends a chain, so no VolumeSnapshotContent has changed during one.
+        if self.chain.is_some() || self.archive.items.iter().all(|item| item.import.is_none()) {
+            return Vec::new();
+        }
+        let view = self.view();
+        let mut writes = Vec::new();
+        for (index, item) in self.archive.items.iter().enumerate() {
+            if item.import.is_none() || self.live.needs_read(&item.key) {
+                continue;
+            }
+            let history = &self.histories[index];
+            let decision = decide(&view, index, history);
+            if let Some(Next::PatchContent(_, _, patch)) = &decision.next
+                && Snapshot::new(patch).is_retained()
+            {
+                writes.extend(request(&view, index, &decision, history));
+            }
+        }
+        writes
     }
 
     /// The volumes that the run has not reserved, and that would therefore expire in the trash. Like the next two, it
