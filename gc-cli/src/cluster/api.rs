@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use gc_api::{Kinds, Reference, ServedBy, Target};
 use gc_client::{ApiResource, Client, Discovery, Error, Options};
@@ -131,6 +130,5 @@ impl Cluster {
 }
 
 fn local_time_s() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
+    i64::try_from(gc_threads::unix_time().as_secs()).unwrap_or(i64::MAX)
 }

@@ -20,7 +20,9 @@ thread_local! {
 
 /// Calls `handle` for each item, and returns the results in the order of `items`.
 pub(crate) fn map_in_parallel<T: Send, R: Send>(items: Vec<T>, handle: impl Fn(T) -> R + Sync) -> Vec<R> {
-    let items = Mutex::new(items.into_iter().enumerate());
+    let mut items = Vec::from_iter(items.into_iter().enumerate());
+    gc_threads::schedule(&mut items);
+    let items = Mutex::new(items.into_iter());
     let results = Mutex::new(BTreeMap::new());
     let handle_next = || {
         let (index, item) = lock(&items).next()?;
@@ -67,6 +69,9 @@ fn with_threads<'e, R>(run: impl for<'s> FnOnce(&'s Scope<'s, 'e>) -> R) -> R {
 
 /// Runs `work` on a spare thread. Returns whether there is one.
 fn start<'s>(threads: &'s Scope<'s, '_>, work: &'s (dyn Fn() + Sync)) -> bool {
+    if gc_threads::is_simulated() {
+        return false;
+    }
     let Some(spare) = SPARE_THREADS.with_borrow(Clone::clone) else { return false };
     if spare.try_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1)).is_err() {
         return false;

@@ -1,6 +1,5 @@
 //! Sends all writes of the plugin. Only the driver can make a [`Sender`].
 
-use std::thread;
 use std::time::Duration;
 
 use gc_api::{Propagation, Target};
@@ -135,7 +134,7 @@ impl Sender {
             let writer = if self.is_urgent && attempts == 1 { &self.urgent_writer } else { &self.writer };
             match writer.send_ok(&request) {
                 Err(Error::Status(status)) if status.code == 429 && attempts < ATTEMPTS_MAX => {
-                    thread::sleep(status.retry_after.unwrap_or(Duration::from_secs(1)).min(PAUSE_MAX));
+                    gc_threads::sleep(status.retry_after.unwrap_or(Duration::from_secs(1)).min(PAUSE_MAX));
                     attempts += 1;
                 }
                 sent => return Ok(serde_json::from_slice(&sent?.body).unwrap_or_default()),

@@ -1,11 +1,11 @@
 //! Sends the requests of each disk's [`SnapshotAttempt`].
 
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_api::{ObjectExt, Target};
 use gc_client::Error;
 use gc_restore::{RequestError, SnapshotAttempt, SnapshotStep};
+use gc_threads::Instant;
 use serde_json::Value;
 
 use super::{Disk, State, list};
@@ -45,7 +45,7 @@ pub(crate) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeo
         if pending.is_empty() {
             return;
         }
-        thread::sleep(POLL_INTERVAL);
+        gc_threads::sleep(POLL_INTERVAL);
     }
 }
 

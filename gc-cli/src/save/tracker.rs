@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::PathBuf;
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, Target};
@@ -15,7 +15,7 @@ use gc_client::Error;
 use gc_graph::Uid;
 use gc_past::{Place, current_version, last_intact};
 use gc_restore::file;
-use gc_threads::lock;
+use gc_threads::{Instant, lock};
 use gc_undo::{Record, is_being_deleted, version_of};
 use serde_json::Value;
 

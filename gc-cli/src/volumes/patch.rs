@@ -1,7 +1,7 @@
 //! The one function with which the plugin patches a volume.
 
+use std::fmt;
 use std::time::Duration;
-use std::{fmt, thread};
 
 use gc_api::Target;
 use gc_client::Error;
@@ -47,7 +47,7 @@ pub(crate) fn patch_volume(sender: &Sender, target: &Target, patch: &Value) -> R
         if attempts == ATTEMPTS_MAX {
             return Err(PatchError::Failed(error));
         }
-        thread::sleep(asked_pause.unwrap_or(FIRST_PAUSE * attempts).min(PAUSE_MAX));
+        gc_threads::sleep(asked_pause.unwrap_or(FIRST_PAUSE * attempts).min(PAUSE_MAX));
         attempts += 1;
     }
 }

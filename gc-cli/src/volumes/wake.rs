@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_api::stateful_set::{WAKE_ANNOTATION, deletes_scaled_claims};
 use gc_api::{ObjectExt, Reference, Target};
 use gc_client::{Error, OwnerReference};
 use gc_edit::wake;
 use gc_print::Command;
+use gc_threads::Instant;
 use serde_json::Value;
 
 use crate::args::Format;
@@ -107,7 +108,7 @@ fn wait_for_pods(cluster: &Cluster, woken: &[&Wakeup]) {
         if waiting.is_empty() || deadline <= Instant::now() {
             return;
         }
-        std::thread::sleep(POLL_INTERVAL);
+        gc_threads::sleep(POLL_INTERVAL);
     }
 }
 

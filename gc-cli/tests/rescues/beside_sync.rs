@@ -4,7 +4,7 @@ use gc_tests::random::Random;
 
 use super::api::RELEASE;
 use super::coverage::Situation;
-use super::setup::{Accident, Faults, Setup, Snapshots};
+use super::setup::{Accident, Faults, Setup};
 use super::sync::Sync;
 use super::user::{Ending, User};
 
@@ -17,8 +17,6 @@ pub fn play(seed: u64) -> Ending {
     let setup = Setup {
         accident: Accident::Application,
         faults: Faults::None,
-        // Failing snapshots get a short timeout, and a busy machine would then need more steps.
-        snapshots: if drawn.snapshots == Snapshots::Failing { Snapshots::NoClass } else { drawn.snapshots },
         wipes_in_finalizer: false,
         loses_first_disk: false,
         has_tenant: false,

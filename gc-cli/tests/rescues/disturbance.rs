@@ -29,6 +29,11 @@ pub fn error(code: u16, reason: &str) -> Effect {
     Effect::Status { code, reason: reason.into(), message: reason.into(), retry_after_s: None }
 }
 
+/// Whether the request belongs to the search for deleted objects.
+pub fn is_search(request: &Request) -> bool {
+    request.target.contains("resourceVersion")
+}
+
 impl Disturbance {
     pub fn new(setup: Setup, mut random: Random, is_rescuing: bool) -> Disturbance {
         let syncs = setup.has_sync && is_rescuing && random.below(2) == 0;
@@ -46,7 +51,7 @@ impl Disturbance {
 
     pub fn before_request(&mut self, world: &mut World, server: &mut ApiServer, request: &Request) {
         // A search sends hundreds of lists, which would get nearly all disturbances.
-        let is_search = request.target.contains("resourceVersion");
+        let is_search = is_search(request);
         match &mut self.sync_after {
             Some(0) => self.sync(world, server, request),
             Some(left) if !is_search => *left -= 1,

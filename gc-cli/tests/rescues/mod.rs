@@ -1,6 +1,7 @@
 //! A simulation that tries to break the invariant of a rescue (SAFETY.md). A seed chooses the storage, the operator, the
 //! accident and what the user does next. The real commands run against the simulated API server, and the world moves
-//! between their requests. Parallel requests can arrive in any order, so two runs of a seed can differ in details.
+//! between their requests. The seed also orders parallel requests, and the clock is simulated, so a seed replays
+//! exactly on any machine.
 //!
 //! `RESCUES=100..2100 cargo test -p gc-cli no_rescue_loses` plays other seeds, and `0..800/16` every sixteenth. A
 //! single seed prints its story.
@@ -9,6 +10,7 @@ mod agreement;
 mod api;
 mod beside_sync;
 mod check;
+mod clock;
 mod copies;
 mod coverage;
 mod disturbance;
@@ -40,8 +42,6 @@ use self::setup::{LateStart, Setup};
 use self::stories::Story;
 use self::user::{Ending, User};
 
-/// The commands sleep most of the time.
-const THREADS: usize = 64;
 const STACK_BYTES: usize = 4 << 20;
 /// Seeds whose sequences the first ones lack: finishing, going back, a failed snapshot before a finalizer, a second
 /// rescue after the application has written, a failed list of claims, a tenant's replicas, a conflict on a claim that
@@ -69,7 +69,7 @@ fn seeds() -> Vec<u64> {
 fn play(seed: u64) -> Ending {
     match seed % 16 {
         3 | 7 | 11 | 15 => beside_sync::play(seed),
-        6 => own_snapshot::play(seed),
+        6 => own_snapshot::play(seed, None),
         9 => neighbor::play(seed),
         _ => user::play(seed),
     }
@@ -77,7 +77,9 @@ fn play(seed: u64) -> Ending {
 
 fn in_parallel<T: Sync>(cases: &[T], play: impl Fn(&T) -> Ending + Sync) -> Vec<Ending> {
     let endings = Mutex::new(Vec::new());
-    gc_threads::for_each_in_parallel(cases.iter(), THREADS, "rescue", STACK_BYTES, |case| {
+    // The client really sleeps before it retries a failed request.
+    let threads = 2 * std::thread::available_parallelism().unwrap().get();
+    gc_threads::for_each_in_parallel(cases.iter(), threads, "rescue", STACK_BYTES, |case| {
         let ending = play(case);
         if cases.len() == 1 || !ending.violations.is_empty() {
             println!("seed {}: {}VIOLATIONS\n{}\n", ending.seed, ending.story, ending.violations.join("\n"));
@@ -112,6 +114,30 @@ fn x10_no_rescue_loses_data_unannounced() {
         println!("{situation:?}: {count}");
         assert!(0 < count, "no default seed or story reaches {situation:?}");
     }
+}
+
+#[test]
+fn x10_seed_replays_exactly() {
+    let temporary = std::env::temp_dir().display().to_string();
+    // One seed for each kind of user.
+    for seed in [1, 3, 9, 54] {
+        let endings = in_parallel(&[seed, seed], |seed| play(*seed));
+        let [first, second] = [0, 1].map(|run| {
+            let words = endings[run].story.split([' ', '"']);
+            Vec::from_iter(words.filter(|word| !word.contains(&temporary) && !word.contains("127.0.0.1")))
+        });
+        assert_eq!(first.join(" "), second.join(" "));
+    }
+}
+
+/// A manifest resets the policy of a VolumeSnapshotContent while `undo` waits, and one of its polls is slow.
+#[test]
+fn x10_slow_poll_delays_no_retaining_patch() {
+    let mut cases = Vec::new();
+    for seed in [54, 118, 182, 246] {
+        cases.extend([(seed, 4), (seed, 5)]);
+    }
+    assert_all_pass(&in_parallel(&cases, |(seed, read)| own_snapshot::play(*seed, Some(*read))));
 }
 
 #[test]

@@ -19,7 +19,8 @@ const FIRST_CLAIM: &str = "data-db-0";
 const ONLY_THERE: &str = "rows of the backup";
 const COMMANDS_MAX: usize = 3;
 
-pub fn play(seed: u64) -> Ending {
+/// For `slow_read`, see [`World::slow_read`].
+pub fn play(seed: u64, slow_read: Option<usize>) -> Ending {
     let mut random = Random::new(seed);
     // In turn, so that a few seeds have them all.
     let turn = seed / 16 % 4;
@@ -33,6 +34,7 @@ pub fn play(seed: u64) -> Ending {
     };
     let mut user = User::new(seed, setup, random);
     user.shell.story += &format!("with an own snapshot, and the policy {policy}\n");
+    user.shell.with(|world, _| world.slow_read = slow_read);
     user.take_snapshot(NAME);
     let copy = user.shell.with(|world, server| world.prepare_own_snapshot(server, policy));
 

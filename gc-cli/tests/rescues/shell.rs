@@ -1,9 +1,12 @@
 //! Runs `kubectl gc`, interrupts it, and stands in for kubectl in the commands that it prints.
 
+use std::cell::RefCell;
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use gc_cli::Terminal;
 use gc_tests::http::Front;
@@ -13,12 +16,17 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::api::{APPLICATION, APPLICATION_SET, CLAIM, CONTENT, POD, RELEASE, SNAPSHOT, VOLUME};
+use super::clock::{Clock, SeededScheduler};
 use super::disturbance::{Disturbance, error};
-use super::setup::{Setup, Snapshots};
+use super::setup::Setup;
 use super::world::World;
+
+/// How long the user takes to begin a command.
+const TYPING: Duration = Duration::from_secs(1);
 
 pub struct Shell {
     front: Front,
+    clock: Clock,
     world: Arc<Mutex<World>>,
     directory: TempDir,
     random: Random,
@@ -66,10 +74,14 @@ impl Write for Screen<'_> {
 
 impl Shell {
     pub fn new(setup: Setup, seed: u64) -> Shell {
-        let front = crate::world::start("").0;
+        let clock = Clock::new();
+        let mut server = ApiServer::started_at(1, clock.now() - Duration::from_hours(72));
+        server.simulated_time = Some(clock.now());
+        let front = Front::start(server).unwrap();
         let world = Arc::new(Mutex::new(front.with(|server| World::new(setup, server))));
         Shell {
             front,
+            clock,
             world,
             directory: TempDir::new().unwrap(),
             random: Random::new(!seed),
@@ -86,6 +98,7 @@ impl Shell {
     /// Lets the controllers react afterwards.
     pub fn with<T>(&self, act: impl FnOnce(&mut World, &mut ApiServer) -> T) -> T {
         self.front.with(|server| {
+            server.simulated_time = Some(self.clock.now());
             let mut world = self.world.lock().unwrap();
             let result = act(&mut world, server);
             world.settle(server);
@@ -133,14 +146,15 @@ impl Shell {
         if !arguments.contains("--save") {
             line += &format!(" --save {}", self.folder("later"));
         }
-        // A busy machine must not make a working snapshot miss the timeout.
-        let is_in_vain =
-            self.with(|world, _| world.setup.snapshots == Snapshots::Failing && !world.has_driver_recovered);
         if !arguments.contains("--timeout") {
-            line += if is_in_vain { " --timeout 3s" } else { " --timeout 20s" };
+            line += " --timeout 20s";
         }
+        self.front.with(|server| self.clock.advance(server, TYPING));
 
-        let random = Random::new(self.random.below(1 << 30) as u64);
+        let command_seed = self.random.below(1 << 30) as u64;
+        let random = Random::new(command_seed);
+        let scheduler =
+            SeededScheduler { clock: self.clock.clone(), random: RefCell::new(Random::new(!command_seed)) };
         let disturbance = self.with(|world, _| {
             world.check.disks_before = world.disks.clone();
             world.check.has_replaced |= arguments.contains("--replace");
@@ -163,8 +177,8 @@ impl Shell {
         let mut screen = Screen { world: &self.world, is_interrupted: &is_interrupted };
         let mut out = Vec::new();
         let words = line.split_whitespace().map(Into::into);
-        let status =
-            catch_unwind(AssertUnwindSafe(|| gc_cli::run(words, Terminal::default(), &mut out, &mut screen)));
+        let run = || gc_cli::run(words, Terminal::default(), &mut out, &mut screen);
+        let status = catch_unwind(AssertUnwindSafe(|| gc_threads::simulate(Rc::new(scheduler), run)));
         let is_interrupted = is_interrupted.load(Ordering::SeqCst);
         assert!(status.is_ok() || is_interrupted, "{line} has panicked after:\n{}", self.story);
 
@@ -195,6 +209,7 @@ impl Shell {
         let end = output.as_ref().map_or(format!("{interruption:?}"), Value::to_string);
         self.story +=
             &format!("$ kubectl gc {arguments}\n{}{warnings}{end}\n", disturbance.lock().unwrap().story);
+        self.story += &format!("({} requests until {})\n", self.requests, self.clock.now());
         output
     }
 
@@ -207,9 +222,12 @@ impl Shell {
         let is_interrupted = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&is_interrupted);
         let world = Arc::clone(&self.world);
+        let clock = self.clock.clone();
         self.front.before_each_request(move |server, request| {
             let mut world = world.lock().unwrap();
+            server.simulated_time = Some(clock.now());
             world.before_request(server, request);
+            clock.advance(server, world.latency_of(request));
             let is_write = request.method != Method::Get && !request.target.contains("dryRun");
             match &mut interruption {
                 None => {}

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::agreement::Harm;
 use super::api::{CLAIM, CLASS, CONTENT, SNAPSHOT};
+use super::clock;
 use super::coverage::Situation;
 use super::setup::Snapshots;
 use super::storage::DRIVER;
@@ -79,7 +80,7 @@ impl World {
             return SNAPSHOT.set_status(server, snapshot.name(), &status);
         }
         // A content has the time in nanoseconds, and a snapshot as a text.
-        let now_ns = i64::try_from(Timestamp::now().as_nanosecond()).unwrap();
+        let now_ns = i64::try_from(clock::now(server).as_nanosecond()).unwrap();
         let time_ns = content["status"]["creationTime"].as_i64().unwrap_or(now_ns);
         let is_ready = self.setup.snapshots != Snapshots::Late || READS_UNTIL_CUT <= reads;
         // An error stays until the snapshot is ready.

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_tests::sim::{ApiServer, Timestamp};
+use gc_tests::sim::ApiServer;
 use serde_json::{Value, json};
 
 use super::agreement::Harm;
 use super::api::{CLAIM, CONTENT, POD, SNAPSHOT, VOLUME};
+use super::clock;
 use super::world::{Rows, World};
 
 pub const DRIVER: &str = "disks.example";
@@ -154,7 +155,7 @@ pub fn provisioned_for(claim: &Value) -> String {
 }
 
 fn put_into_trash(server: &mut ApiServer, volume: &Value, period_s: i64) {
-    let now = Timestamp::now();
+    let now = clock::now(server);
     let record = json!({
         "volumeUid": volume.uid(), "claimUid": volume.text("spec.claimRef.uid"), "since": now.to_string(),
         "until": (now + Duration::from_secs(period_s.unsigned_abs())).to_string(), "secondsLeft": period_s,

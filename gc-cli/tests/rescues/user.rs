@@ -11,7 +11,7 @@ use super::agreement::Reason;
 use super::api::{CLAIM, DAEMON_SET, DEPLOYMENT, NAMESPACE, POD, SNAPSHOT, VOLUME};
 use super::coverage::Situation;
 use super::operator::claim_spec;
-use super::setup::{Accident, Setup, Snapshots};
+use super::setup::{Accident, Setup};
 use super::shell::{Interruption, Shell};
 use super::storage::provisioned_for;
 
@@ -53,7 +53,6 @@ pub fn play(seed: u64) -> Ending {
         user.try_as_tenant();
     }
     user.insist(&user.rescue.clone());
-    user.continue_after_timeout();
     user.shell.with(|world, server| world.judge_first_rescue(server));
     user.judge_sameness();
     if setup.loses_first_disk
@@ -214,14 +213,6 @@ impl User {
             if !arguments.starts_with("delete") && self.random.below(6) == 0 {
                 self.start_over();
             }
-        }
-    }
-
-    /// With failing snapshots, the timeout is so short that a busy machine can miss it.
-    fn continue_after_timeout(&mut self) {
-        let mut remarks = self.output.items("failed").iter().flat_map(|entry| entry.items("remarks"));
-        if self.setup.snapshots == Snapshots::Failing && remarks.any(|it| it["reason"] == "Terminating") {
-            self.insist(&self.restore_command());
         }
     }
 

@@ -1,13 +1,16 @@
 //! What exists outside the API server, and the order in which the controllers act.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use gc_api::ObjectExt;
-use gc_tests::sim::{ApiServer, Method, Request, Timestamp};
+use gc_tests::sim::{ApiServer, Method, Request};
 use serde_json::json;
 
 use super::api::{CLAIM, CLASS, CONTENT, DATABASE, SNAPSHOT};
 use super::check::Check;
+use super::clock;
+use super::disturbance::is_search;
 use super::operator::Operator;
 use super::rollouts::{self, Rollouts};
 use super::sameness::{self, Deleted};
@@ -24,6 +27,12 @@ const READS_WHILE_WAITING: usize = 6;
 
 /// A pod is not ready at once, so a controller that may replace such pods would do so.
 const REQUESTS_UNTIL_READY: usize = 8;
+
+const LATENCY: Duration = Duration::from_millis(50);
+/// The requests of a search come one after the other here, but a real search sends dozens at once.
+const SEARCH_LATENCY: Duration = Duration::from_millis(2);
+/// A restore trusts its reads for a shorter time than this.
+const SLOW_LATENCY: Duration = Duration::from_secs(6);
 
 pub struct World {
     pub setup: Setup,
@@ -58,6 +67,8 @@ pub struct World {
     pub has_snapshot_without_disk: bool,
     /// While the next command waits, a manifest replaces this content, which gets the policy Delete again.
     pub reapplied_content: Option<String>,
+    /// The read of each PVC with this number is slow, in each command.
+    pub slow_read: Option<usize>,
     /// The disk of each replica before the accident.
     pub originals: Vec<Backup>,
     /// The rows with which each disk was provisioned.
@@ -98,6 +109,7 @@ impl World {
             has_driver_recovered: false,
             has_snapshot_without_disk: false,
             reapplied_content: None,
+            slow_read: None,
             originals: Vec::new(),
             first_rows: BTreeMap::new(),
             first_application: String::new(),
@@ -166,6 +178,19 @@ impl World {
         }
     }
 
+    /// How long the API server takes for a request. Call it after [`World::before_request`].
+    pub fn latency_of(&self, request: &Request) -> Duration {
+        let path = request.path();
+        let is_claim_read = request.method == Method::Get && path.contains("/persistentvolumeclaims/");
+        if is_claim_read && self.reads.get(path).copied() == self.slow_read {
+            SLOW_LATENCY
+        } else if is_search(request) {
+            SEARCH_LATENCY
+        } else {
+            LATENCY
+        }
+    }
+
     pub fn read_screen(&mut self, server: &ApiServer) {
         while let Some((line, _)) = self.check.warnings[self.check.read_bytes..].split_once('\n') {
             let line = line.to_owned();
@@ -178,7 +203,7 @@ impl World {
     pub fn settle(&mut self, server: &mut ApiServer) {
         loop {
             self.settled_at = server.resource_version();
-            server.settle(Timestamp::now());
+            server.settle(clock::now(server));
             self.run_sync(server);
             if self.setup.rollouts.is_some() {
                 rollouts::run_controllers(server);

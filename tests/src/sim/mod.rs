@@ -154,6 +154,9 @@ pub struct ApiServer {
     pub switches: Switches,
     /// Simulated failures. The first rule that matches a request applies.
     pub faults: Vec<FaultRule>,
+    /// If set, this time replaces the `now` of each call. It stands still during a watch, so a watch ends as soon as it
+    /// has no more events.
+    pub simulated_time: Option<Timestamp>,
     registry: Registry,
     watches: BTreeMap<WatchId, Watch>,
     next_watch: u64,
@@ -172,6 +175,7 @@ impl ApiServer {
         let mut server = ApiServer {
             switches: Switches::default(),
             faults: Vec::new(),
+            simulated_time: None,
             registry: Registry::new(seed),
             watches: BTreeMap::new(),
             next_watch: 1,
@@ -188,6 +192,7 @@ impl ApiServer {
 
     /// Handles one request.
     pub fn handle(&mut self, now: Timestamp, request: &Request) -> Response {
+        let now = self.simulated_time.unwrap_or(now);
         self.settle(now);
         let effect = self.faults.iter_mut().find_map(|rule| rule.takes(request).then(|| rule.effect.clone()));
         if effect == Some(Effect::ChangeBefore) {
@@ -219,11 +224,13 @@ impl ApiServer {
     }
 
     fn poll(&mut self, now: Timestamp, id: WatchId, with_bytes: bool) -> WatchPoll {
+        let now = self.simulated_time.unwrap_or(now);
         self.settle(now);
         let Some(watch) = self.watches.get_mut(&id) else {
             return WatchPoll { ended: true, ..WatchPoll::default() };
         };
         let mut poll = watch.poll(&self.registry.state, &self.switches, now);
+        poll.ended |= self.simulated_time.is_some() && poll.events.is_empty();
         if with_bytes {
             poll.bytes = watch.encode(&poll.events, now);
         }
@@ -320,6 +327,7 @@ impl ApiServer {
     /// Runs the simulated CRD and namespace controllers. [`handle`](Self::handle) and [`poll_watch`](Self::poll_watch)
     /// call this automatically.
     pub fn settle(&mut self, now: Timestamp) {
+        let now = self.simulated_time.unwrap_or(now);
         self.registry.settle(now, self.switches.namespace_controller);
     }
 

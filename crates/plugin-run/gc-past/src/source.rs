@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::thread;
 
 use gc_client::ListQuery;
+use gc_threads::Task;
 use gc_undo::{Answer, Findings, Gap, Query, Record, Records, Scope, Source};
 
 use crate::scan::Scan;
@@ -47,10 +48,9 @@ impl Past {
     fn search_with_clock(&self, scope: &Scope, known: &Records) -> Scan {
         thread::scope(|threads| {
             // The searches need it only after their watches. If the thread does not start, they measure it then.
-            let _ = thread::Builder::new().name("oldest".into()).spawn_scoped(threads, || self.oldest());
+            Task::start(threads, "oldest", || self.oldest());
             let is_first = !self.has_read_clock.swap(true, Ordering::Relaxed);
-            let leases = thread::Builder::new().name("leases".into());
-            let clock = is_first.then(|| leases.spawn_scoped(threads, || self.lease_clock()));
+            let clock = is_first.then(|| Task::start(threads, "leases", || self.lease_clock()));
             let homes = self.homes(scope);
             let has_homes = !homes.is_empty();
             let mut places = self.places_of(scope);
@@ -78,8 +78,8 @@ impl Past {
                 scan.found.gaps.remove("namespaces");
                 scan.sampled.remove("namespaces");
             }
-            if let Some(Ok(clock)) = clock {
-                scan.found.clock.merge(clock.join().unwrap_or_default());
+            if let Some(clock) = clock.and_then(Task::join) {
+                scan.found.clock.merge(clock);
             }
             scan
         })

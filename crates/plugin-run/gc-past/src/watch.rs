@@ -2,9 +2,10 @@
 //! only what it has sent.
 
 use std::io::{self, BufReader};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_client::{ApiResource, Client, Error, ListQuery, oldest_version, watch_error};
+use gc_threads::Instant;
 use gc_undo::{Clock, Records, version_of};
 use serde_json::{Deserializer, Value};
 
@@ -96,7 +97,7 @@ impl Watch<'_> {
                 End::Expired(_) | End::NotReady if restarts == RESTARTS_MAX => return None,
                 End::NotReady => {
                     restarts += 1;
-                    std::thread::sleep(PAUSE);
+                    gc_threads::sleep(PAUSE);
                 }
                 End::Expired(oldest) => {
                     // Without a cache, a watch reaches as far back as a list. A busy cache needs a head start.

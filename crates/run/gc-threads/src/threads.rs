@@ -1,12 +1,13 @@
 //! Spawns and joins threads, and locks mutexes.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread::{Builder, JoinHandle};
+use std::thread::{Builder, JoinHandle, Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use log::warn;
 
 use crate::error::ThreadError;
+use crate::simulation::is_simulated;
 
 /// The stack size of the threads that this crate and the HTTP servers start. It is small, because there can be
 /// thousands of threads.
@@ -48,7 +49,7 @@ pub fn for_each_in_parallel<T>(
     stack_bytes: usize,
     work: impl Fn(T) + Sync,
 ) {
-    let threads = threads.min(items.len());
+    let threads = if is_simulated() { 1 } else { threads.min(items.len()) };
     let items = Mutex::new(items);
     let worker = || {
         loop {
@@ -65,6 +66,39 @@ pub fn for_each_in_parallel<T>(
         }
         worker();
     });
+}
+
+/// Optional work that runs beside the caller, on a thread with Rust's default stack size.
+pub struct Task<'scope, R>(TaskState<'scope, R>);
+
+enum TaskState<'scope, R> {
+    Running(ScopedJoinHandle<'scope, R>),
+    Done(R),
+    NotStarted,
+}
+
+impl<'scope, R: Send + 'scope> Task<'scope, R> {
+    /// Starts `work`. In a [simulation](crate::simulate), it has ended when this returns.
+    pub fn start(
+        scope: &'scope Scope<'scope, '_>,
+        name: &str,
+        work: impl FnOnce() -> R + Send + 'scope,
+    ) -> Task<'scope, R> {
+        if is_simulated() {
+            return Task(TaskState::Done(work()));
+        }
+        let thread = Builder::new().name(name.to_owned()).spawn_scoped(scope, work);
+        Task(thread.map_or(TaskState::NotStarted, TaskState::Running))
+    }
+
+    /// Waits for the result. `None` if the thread could not be started, or has panicked.
+    pub fn join(self) -> Option<R> {
+        match self.0 {
+            TaskState::Running(thread) => thread.join().ok(),
+            TaskState::Done(result) => Some(result),
+            TaskState::NotStarted => None,
+        }
+    }
 }
 
 /// Locks a mutex and ignores poisoning, so that the other threads continue after a panic. This is safe because each

@@ -2,10 +2,10 @@
 //! most dependents.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_graph::{Node, Uid};
+use gc_threads::Instant;
 use gc_why::Diagnosis;
 
 use super::object::Object;
@@ -58,7 +58,7 @@ impl Dependents {
             } else if deadline <= Instant::now() {
                 break;
             }
-            thread::sleep(PAUSE);
+            gc_threads::sleep(PAUSE);
         }
         // The others only wait for their owners.
         let left: BTreeSet<Uid> = dependents.iter().map(|object| object.uid.clone()).collect();

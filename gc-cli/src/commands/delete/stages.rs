@@ -1,14 +1,14 @@
 //! Carries out a confirmed plan. Each stage is the first stage of a new plan, made from new lists.
 
 use std::collections::BTreeSet;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_api::Target;
 use gc_client::Error;
 use gc_graph::Uid;
 use gc_inventory::Scope;
 use gc_print::age;
+use gc_threads::Instant;
 use gc_uninstall::checks::{listed_although_gone, new_losses};
 use gc_uninstall::hooks::is_left_to_helm;
 use gc_uninstall::{Approval, Stage};
@@ -265,7 +265,7 @@ impl<'a> Execution<'a> {
             if self.confirmed.gaps.covers_failures(cluster) && !has_unlisted {
                 break;
             }
-            thread::sleep(PAUSE_MAX);
+            gc_threads::sleep(PAUSE_MAX);
             survey = self.survey(cluster)?;
         }
         checks::check_plan(cluster, &survey, self.confirmed.flags, self.confirmed.gaps, style)?;
@@ -405,7 +405,7 @@ impl<'a> Execution<'a> {
                 self.tell(cluster, &format!("Stage {}: waiting for {names}", self.stages), out);
                 (told, told_at) = (objects.len(), Instant::now());
             }
-            thread::sleep(pause.min(left));
+            gc_threads::sleep(pause.min(left));
             pause = (2 * pause).min(PAUSE_MAX);
         }
     }

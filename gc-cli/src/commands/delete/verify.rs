@@ -1,11 +1,11 @@
 //! Checks the cluster after the last stage, before the command says "Done."
 
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_api::{Reference, Target};
 use gc_graph::Uid;
 use gc_print::Command;
+use gc_threads::Instant;
 
 use super::object::Object;
 use super::registrations::{Registrations, Sweep};
@@ -59,7 +59,7 @@ pub(super) fn outlast_pods(
             ));
         }
         sweep(cluster, registrations, out);
-        thread::sleep(PAUSE);
+        gc_threads::sleep(PAUSE);
     }
 }
 
@@ -71,7 +71,7 @@ pub(super) fn check_registrations(
 ) -> Result<(), Failure> {
     let mut last = sweep(cluster, registrations, out);
     if last.error.is_some() {
-        thread::sleep(PAUSE);
+        gc_threads::sleep(PAUSE);
         last = sweep(cluster, registrations, out);
     }
     let cause = last.error.map(|error| error.to_string());

@@ -1,10 +1,11 @@
 //! The requests of a restore about its disks and snapshots.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_restore::snapshots::waits_for_source;
 use gc_restore::{StorageRead, from_snapshots};
+use gc_threads::Instant;
 use serde_json::Value;
 
 use super::plan::Plan;
@@ -62,7 +63,7 @@ pub(super) fn retain_rest(
                 out.print(cluster)?;
             }
         }
-        std::thread::sleep(POLL_INTERVAL);
+        gc_threads::sleep(POLL_INTERVAL);
         read(cluster, plan);
     }
     let expiring = plan.restore.expiring_volumes();

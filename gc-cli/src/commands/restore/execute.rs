@@ -130,7 +130,7 @@ impl Plan<'_> {
                         self.explain_waits(cluster, waits, &mut told, out);
                         let _ = out.print(cluster);
                     }
-                    std::thread::sleep(pause);
+                    gc_threads::sleep(pause);
                     // If discovery fails, the restore goes on with the previous one.
                     if (needs_kind || LONG_PAUSE <= pause)
                         && let Some(discovery) = cluster.ask(&"discovery", gc_client::discover).for_advice()

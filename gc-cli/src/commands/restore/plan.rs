@@ -1,12 +1,12 @@
 //! Makes the plan of a restore.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
 
 use gc_api::{ObjectExt, Reference, is_built_in};
 use gc_deployers::sync::deployers_of;
 use gc_print::Command;
 use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Preparation, Prepared, Reason, Restore};
+use gc_threads::Instant;
 use serde_json::Value;
 
 use super::again::Arguments;

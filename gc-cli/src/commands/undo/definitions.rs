@@ -1,10 +1,11 @@
 //! Creates deleted definitions ahead of everything else. Without them, the server cannot list their objects in the past.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_api::{ObjectExt, Target};
 use gc_client::{ApiResource, Error};
+use gc_threads::Instant;
 use serde_json::Value;
 
 use crate::args::Confirmation;
@@ -95,7 +96,7 @@ impl Change for Definitions {
         });
         let start = Instant::now();
         while self.objects.iter().any(|it| resource_of(cluster, it).is_none()) && start.elapsed() < WAIT_MAX {
-            std::thread::sleep(PAUSE);
+            gc_threads::sleep(PAUSE);
             cluster.rediscover()?;
         }
         for definition in self.objects.iter().filter(|it| resource_of(cluster, it).is_none()) {

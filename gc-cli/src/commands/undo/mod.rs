@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 use std::thread;
 
 use gc_loss::volume::Volume;
+use gc_threads::Task;
 use gc_undo::{Answer, Read, Record, Step, Undo};
 use serde_json::Value;
 
@@ -179,12 +180,11 @@ impl Session<'_, '_> {
         let selection = self.undo.history().selection.clone();
         let path = self.flags.settings.save.as_deref();
         thread::scope(|threads| {
-            let saver = thread::Builder::new().name("save".into());
-            let saver = saver.spawn_scoped(threads, || early::save(cluster, &selection, path));
+            let saver = Task::start(threads, "save", || early::save(cluster, &selection, path));
             let answer = self
                 .open_sources(cluster)
                 .map(|sources| self.sources.insert(sources).answer(cluster, read, self.undo.known(), style));
-            self.early = saver.ok().and_then(|saver| saver.join().ok()?);
+            self.early = saver.join().flatten();
             answer
         })
     }

@@ -171,7 +171,7 @@ impl KeptVolumes {
         self.exposed.name_snapshots(cluster, out);
         if has_finished && (self.resumes || self.rows.values().any(|row| row.state == State::PolicyRestored))
         {
-            std::thread::sleep(SETTLE);
+            gc_threads::sleep(SETTLE);
         }
         if let Err(failure) = self.put_policies_back(cluster, sender, has_finished) {
             // What was seen of lost claims is still worth saying.

@@ -1,14 +1,14 @@
 //! The part of `undo --finish` for a user's own snapshots.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gc_api::{ObjectExt, Propagation};
 use gc_client::Error;
 use gc_print::Command;
 use gc_restore::finish::{OwnSnapshot, OwnSnapshotStep, Scope};
 use gc_restore::snapshots::provisioning_error;
+use gc_threads::Instant;
 use serde_json::{Value, json};
 
 use super::read;
@@ -164,7 +164,7 @@ pub(super) fn finish(
             progress_at = Some(Instant::now());
         }
         if left.iter().any(|snapshot| matches!(snapshot.step, OwnSnapshotStep::Wait)) {
-            thread::sleep(PAUSE);
+            gc_threads::sleep(PAUSE);
         }
     }
     Ok(left)
