@@ -6,6 +6,7 @@ use expect_test::expect;
 use gc_tests::sim::ApiServer;
 use serde_json::{Value, json};
 
+use crate::safe_point::way_on;
 use crate::storage::{Site, VOLUMES, delete, finalize, is_terminating, patch};
 
 const KEEP: &str = "--keep-volumes --yes --save DIR/saved.yaml";
@@ -104,7 +105,7 @@ fn x10_fence_outlasts_the_command_for_an_operator() {
         The volumes of persistentvolumeclaim/data, persistentvolumeclaim/logs stay set to Retain, because an operator may still delete these claims. Wait until it has cleaned up, and no other deletion runs there. Then this puts the policy back for each claim that is left:
           kubectl gc undo --finish pv/disk-data pv/disk-logs --kubeconfig=KUBECONFIG
         exit status 0
-    "#]].assert_eq(&site.run(&format!("delete widget/db {KEEP}")));
+    "#]].assert_eq(&site.run(&format!("delete widget/db {KEEP} --allow-data-loss")));
     for again in ["widget/db", "cm/other"] {
         assert!(site.run(&format!("delete {again} {KEEP}")).ends_with("exit status 0\n"));
     }
@@ -264,7 +265,7 @@ fn x10_restore_leaves_a_fence_that_is_still_needed() {
     }
     site.apply("delete persistentvolumeclaim/data @shop");
     site.front.with(|server| finalize(server, "/apis/example.com/v1/namespaces/shop/widgets/db"));
-    let output = site.run(&format!("delete widget/db {KEEP}"));
+    let output = site.run(&format!("delete widget/db {KEEP} --allow-data-loss"));
     assert!(output.contains("were deleted too") && !output.contains("kubectl patch"), "{output}");
     assert!(site.run(RESTORE).ends_with("exit status 0\n"));
     site.run("undo --finish -n shop --yes");
@@ -324,7 +325,7 @@ fn x10_unknown_finalizer_may_delete_the_claims_of_its_pods() {
         exit status 3
     "#]].assert_eq(&site.run("delete widget/db --yes"));
 
-    let output = site.run_beside(&format!("delete widget/db {KEEP}"), |server| {
+    let output = site.run_beside(&format!("delete widget/db {KEEP} --allow-data-loss"), |server| {
         if server.object("widgets.example.com", "shop", "db").is_some_and(|it| is_terminating(&it)) {
             delete_claim(server, "data");
             finalize(server, "/apis/example.com/v1/namespaces/shop/widgets/db");
@@ -374,10 +375,13 @@ fn replica_that_is_back_with_another_disk_is_named() {
         ));
     }
     assert!(site.run("restore pv/disk-data-0 --replace --yes").contains("add pv/disk-data-1\n"));
-    let output = site.run("undo pvc/data-0 --replace --yes");
+    let output = site.run("undo pvc/data-0 --replace --yes --no-snapshot");
     assert!(output.contains("still lacks its old disk: persistentvolumeclaim/data-1 -n shop."), "{output}");
     assert!(output.contains("restore pv/disk-data-0 pv/disk-data-1 --replace"), "{output}");
     assert!(output.ends_with("exit status 2\n"), "{output}");
     let output = site.run("restore pv/disk-data-0 pv/disk-data-1 --replace --yes");
+    assert!(output.ends_with("exit status 3\n"), "{output}");
+    let output = site.run(&format!("{} --yes", way_on(&output, "--no-snapshot")));
+    assert!(output.contains("will get the only copy"), "{output}");
     assert!(site.volumes().contains("disk-data-0 Retain Bound, disk-data-1 Retain Bound"), "{output}");
 }

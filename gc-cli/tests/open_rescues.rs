@@ -281,7 +281,7 @@ fn tenant_leaves_the_application_to_an_administrator() {
     let site = restored_by_tenant("");
     let output = site.run("undo sts/master sts/replica --yes --save DIR");
     assert!(!has_set(&site, "master") && !has_set(&site, "replica"), "{output}");
-    let output = site.run("restore -f DIR --yes");
+    let output = site.run("restore -f DIR --yes --no-snapshot");
     assert!(output.contains("will get the only copy") && has_set(&site, "replica"), "{output}");
     assert_eq!(site.volumes(), "disk-data-master-0 Retain Bound, disk-data-replica-0 Retain Bound");
 }
@@ -326,6 +326,6 @@ fn substitute_disk_keeps_its_safe_point() {
     site.run(&format!("delete pvc --all --keep-volumes --yes --save {}", elsewhere.path().display()));
     let output = site.run("restore -f DIR pvc --yes");
     assert_eq!(site.volumes(), "master Retain Bound, replica Retain Bound", "{output}");
-    let output = site.run("restore -f DIR --yes");
+    let output = site.run("restore -f DIR --yes --no-snapshot");
     assert!(output.contains("will get the only copy"), "{output}");
 }

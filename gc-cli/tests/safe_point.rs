@@ -65,7 +65,7 @@ struct Rows {
 /// The operator overwrites the disk as soon as it has its object. `status` is what each snapshot gets.
 fn restore_beside_snapshots(flags: &str, status: &Value) -> (String, Rows) {
     let rows = Mutex::new(Rows { disk: 100, snapshot: None });
-    let output = deleted_database().run_beside(&format!("restore -f DIR --yes {flags}"), |server| {
+    let output = deleted_database().run_in_steps(&format!("restore -f DIR --yes {flags}"), |server| {
         let mut rows = rows.lock().unwrap();
         if server.object("widgets.example.com", "shop", "db").is_some() {
             rows.disk = 10;
@@ -107,7 +107,7 @@ fn x10_lost_condition_returns_or_gets_a_warning() {
                 .object("widgets.example.com", "shop", "db")
                 .is_some_and(|it| it.to_string().contains("BackupRestored"))
         };
-        let output = site.run_beside("restore -f DIR --yes --no-snapshot", |server| {
+        let output = site.run_in_steps("restore -f DIR --yes --no-snapshot", |server| {
             let mut left = left.lock().unwrap();
             if has_condition(server) && 0 < *left {
                 *left -= 1;
@@ -127,7 +127,7 @@ fn x10_many_disks_share_their_lists() {
         let output = site.run("delete widgets,pvc --all --keep-volumes --yes --save DIR");
         assert_eq!(site.volumes().matches("Retain Released").count(), count, "{output}");
         site.front.with(|server| server.forget_requests());
-        let output = site.run_beside("restore -f DIR --yes --timeout 3s", |server| {
+        let output = site.run_in_steps("restore -f DIR --yes --timeout 3s", |server| {
             set_statuses(server, &json!({"error": {"message": "quota exceeded"}}));
         });
         site.front.with(|server| {
@@ -151,7 +151,7 @@ fn x10_stopped_sets_are_named_after_one_failed_list() {
     }
     site.apply("disk shop/data-shop-1 Delete");
     site.run("delete pvc --all -A --keep-volumes --yes --save DIR");
-    let output = site.run_beside("restore -f DIR --yes", |server| {
+    let output = site.run_beside("restore -f DIR --yes --no-snapshot", |server| {
         if server.objects(CLAIMS).len() == 4 && server.faults.is_empty() {
             server.faults.push(FaultRule::new("*/bank/statefulsets", Effect::CutBefore));
         }
@@ -165,7 +165,7 @@ const DELETE_CLASS: &str = "delete volumesnapshotclasses.snapshot.storage.k8s.io
 /// The arguments of the printed command that has `flag`.
 #[track_caller]
 pub fn way_on(output: &str, flag: &str) -> String {
-    let mut commands = output.lines().filter_map(|line| line.trim_start().strip_prefix("kubectl gc "));
+    let mut commands = output.lines().filter_map(|line| Some(line.split_once("kubectl gc ")?.1));
     let command = commands.find(|command| command.contains(flag)).expect(output);
     let words = command.split(' ').filter(|word| !word.starts_with("--kubeconfig"));
     Vec::from_iter(words).join(" ")

@@ -1,14 +1,20 @@
 //! A simulated cluster with the controllers of claims and volumes, which knows the disks that they have destroyed.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::sync::Mutex;
+use std::sync::mpsc::{self, Sender};
+use std::thread;
+use std::time::Duration;
 
 use gc_tests::http::Front;
 use gc_tests::sim::{ApiServer, Method, Request, Timestamp};
+use gc_threads::Scheduler;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::delete::run_beside;
-use crate::world::{apply, start};
+use crate::world::{apply, run, start};
 
 pub const CLAIMS: &str = "persistentvolumeclaims";
 pub const VOLUMES: &str = "persistentvolumes";
@@ -17,6 +23,29 @@ pub struct Site {
     pub front: Front,
     directory: TempDir,
     destroyed: Mutex<Vec<String>>,
+}
+
+/// Hands each pause of a command to the controllers, and waits until they have acted.
+struct Stepper {
+    now: Cell<Duration>,
+    pause: Sender<Sender<()>>,
+}
+
+impl Scheduler for Stepper {
+    fn now(&self) -> Duration {
+        self.now.get()
+    }
+
+    fn sleep(&self, duration: Duration) {
+        let (resume, resumed) = mpsc::channel();
+        self.pause.send(resume).unwrap();
+        resumed.recv().unwrap();
+        self.now.set(self.now.get() + duration);
+    }
+
+    fn choose(&self, count: usize) -> usize {
+        count - 1
+    }
 }
 
 pub fn text(value: &Value) -> &str {
@@ -94,6 +123,29 @@ impl Site {
         self.front.with(round);
         // The order of parallel writes differs from run to run.
         output[..output.find("exit status").unwrap() + "exit status 0\n".len()].replace(&directory, "DIR")
+    }
+
+    /// Like [`Site::run_beside`], for a command with a short timeout. Its time passes only in its pauses, and the
+    /// controllers act once in each, so a busy machine changes nothing. It is too slow for a search of `undo`.
+    pub fn run_in_steps(&self, args: &str, operator: impl Fn(&mut ApiServer)) -> String {
+        let directory = self.directory.path().display().to_string();
+        let args = args.replace("DIR", &directory);
+        let (pause, pauses) = mpsc::channel();
+        let output = thread::scope(|scope| {
+            let command = scope.spawn(|| {
+                let scheduler = Stepper { now: Cell::new(gc_threads::unix_time()), pause };
+                gc_threads::simulate(Rc::new(scheduler), || run(&self.front, &args).0)
+            });
+            for resume in pauses {
+                self.front.with(|server| {
+                    operator(server);
+                    self.reconcile(server);
+                });
+                resume.send(()).unwrap();
+            }
+            command.join().unwrap()
+        });
+        output.replace(&directory, "DIR")
     }
 
     /// The policy and the phase of each volume, and the disks that were destroyed.

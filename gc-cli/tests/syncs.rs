@@ -107,7 +107,7 @@ fn application_does_not_start_on_newer_disks() {
         let claim = json!({"metadata": {"name": name}, "spec": {"volumeName": name}});
         site.apply(&format!("post /api/v1/namespaces/shop/{CLAIMS} {claim}\nvolume pv/{name} shop/{name}"));
     }
-    for (flags, count) in [("", 0), ("--replace --save DIR", 1)] {
+    for (flags, count) in [("", 0), ("--replace --no-snapshot --save DIR", 1)] {
         let output = site.run(&format!("restore -f DIR --yes {flags}"));
         assert_eq!(site.front.with(|server| server.objects("statefulsets.apps")).len(), count, "{output}");
     }

@@ -88,6 +88,10 @@ fn site(disks: &[Disk], has_finalizer: bool) -> (Site, String) {
             site.apply(&format!("uses pod/p{n} @shop c{n}\ncontrols widgets.example.com/db pod/p{n} @shop"));
         }
     }
+    // No snapshot can be taken here.
+    if has_finalizer && disks.iter().any(|disk| matches!(disk.fate, Fate::Mounted | Fate::Terminating)) {
+        command += " --allow-data-loss";
+    }
     (site, command)
 }
 
@@ -147,7 +151,7 @@ fn check(disks: &[Disk], interruptions: &[Interruption], has_finalizer: bool) {
         delete_claims(server, Fate::DeletedLater);
         site.reconcile(server);
     });
-    outputs += &site.run(&format!("{RESTORE} --timeout 20s"));
+    outputs += &site.run(&format!("{RESTORE} --no-snapshot --timeout 20s"));
     assert!(!outputs.contains("differs from") && !outputs.ends_with("exit status 1\n"), "{outputs}");
     outputs += &site.run("undo --finish -n shop --yes");
     let mut expected = before;

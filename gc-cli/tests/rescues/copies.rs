@@ -170,7 +170,7 @@ fn x10_contents_without_a_snapshot_hold_their_claim_back() {
 fn x10_error_of_a_destroyed_copy_is_printed() {
     let site = site();
     lose_disk_beside_backups(&site);
-    let output = site.run_beside("restore -f DIR --from-snapshots --yes --timeout=1s", |server| {
+    let output = site.run_in_steps("restore -f DIR --from-snapshots --yes --timeout=1s", |server| {
         for content in CONTENT.list(server).iter().filter(|it| it["status"].is_null()) {
             CONTENT.set_status(
                 server,
@@ -192,7 +192,7 @@ fn x10_claim_shows_that_a_ready_copy_is_gone() {
     });
     site.apply("delete persistentvolumeclaim/data @shop");
     site.run_beside("undo volumesnapshot/last pvc/data --yes --save DIR", |server| bind_imports(server, 9));
-    let restored = site.run_beside("restore -f DIR --from-snapshots --yes --timeout=3s", |server| {
+    let restored = site.run_in_steps("restore -f DIR --from-snapshots --yes --timeout=3s", |server| {
         bind_imports(server, 9);
         let Some(claim) = CLAIM.get(server, "data") else { return };
         let event = json!({

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::Lab;
 
 const WIDGETS: &str = "/apis/example.com/v1/namespaces/shop/widgets";
-const RESTORE: &str = "restore -f DIR --yes --timeout 1ms";
+const RESTORE: &str = "restore -f DIR --yes --no-snapshot --timeout 1ms";
 const RETAINED: &str = r#"post /api/v1/persistentvolumes {"metadata": {"name": "disk"}, "spec": {"persistentVolumeReclaimPolicy": "Retain", "claimRef": {"namespace": "shop", "name": "data", "uid": "c"}}}"#;
 const ARGO: &str = "ns/argocd\ndefine Application applications.argoproj.io";
 

@@ -87,6 +87,7 @@ fn report_stop(
         syncs.keep_paused();
     }
     if plan.has_reached_safe_point() {
+        namesakes::name(plan, out);
         safe_point::advise_continuing(cluster, plan, out);
     }
     let is_any_waiting = account.claims.iter().any(|claim| claim.outcome == Outcome::Waiting);

@@ -61,7 +61,9 @@ database_undo() {
     database; retain
     # The garbage collector may not know the new kind yet.
     k delete database/db pvc/data --ignore-not-found
-    gc 0 undo database/db --yes
+    gc 3 undo database/db --yes; said "No VolumeSnapshotClass fits"
+    absent database/db; kept_rows
+    eval "$(commands_after "go on without a snapshot") --yes"
     run_operator; has_rows
     is_owner database/db pvc/data; is database/db .status.observedGeneration ''
 }
@@ -70,7 +72,7 @@ database_restore() {
     database
     gc 0 delete database/db --keep-volumes --yes --save saved.yaml
     soon gone pvc/data
-    gc 0 restore -f saved.yaml --yes
+    gc 0 restore -f saved.yaml --yes --no-snapshot
     run_operator; has_rows; is_owner database/db pvc/data
 }
 
@@ -83,6 +85,6 @@ database_of_tenant() {
     gc 1 undo database/db --yes --as tenant --save saved.yaml; said "you may not write its status"
     absent database/db
     # The administrator completes it.
-    gc 0 restore -f saved.yaml --yes
+    gc 0 restore -f saved.yaml --yes --no-snapshot
     run_operator; has_rows; is_owner database/db pvc/data
 }

@@ -12,8 +12,8 @@ finished_order() {
     k create -f - <<< '{"apiVersion": "db.example/v1", "kind": "Restore", "metadata": {"name": "old"}}'
     k patch restore/old --subresource status --type merge -p 'status: {conditions: [{type: Complete, status: "True"}]}'
     k delete database/db restore/old pvc/data --ignore-not-found
-    gc 0 undo database/db restore/old --yes
-    gc 0 undo database/db restore/old --yes
+    gc 0 undo database/db restore/old --yes --no-snapshot
+    gc 0 undo database/db restore/old --yes --no-snapshot
     gone restore/old || seq 10 > "../disks/$(volume old)/rows"
     has_rows
 }
@@ -28,7 +28,7 @@ deleted_by_label() {
     k delete postgresql/db
     local version
     version=$(field secret/key .metadata.resourceVersion)
-    gc 0 undo postgresql/db --yes &
+    gc 0 undo postgresql/db --yes --no-snapshot &
     soon grep -qs Waiting output
     k delete pvc/data secret/key --wait=false
     wait $!
