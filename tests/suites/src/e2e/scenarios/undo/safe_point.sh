@@ -64,7 +64,7 @@ refused_deletion() {
     k delete database/db --wait=false
     k patch database/db --subresource status --type merge -p 'status: {conditions: [{type: DeletionIsBlocked, status: "True"}]}'
     gc '[02]' why database/db; said "kubectl gc undo database.db.example/db"
-    gc 1 undo database/db --yes --timeout 1h
+    gc 1 undo database/db --yes --no-snapshot --timeout 1h
     commands_after "Scale the operator down" > steps
     while read -r command; do
         [[ $command != "kubectl gc "* ]] || command+=" --yes"
