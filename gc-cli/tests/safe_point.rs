@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use gc_tests::sim::{ApiServer, Effect, FaultRule};
 use serde_json::{Value, json};
 
-use crate::storage::{CLAIMS, Site, patch, path, text};
+use crate::storage::{CLAIMS, Site, is_terminating, patch, path, text};
 
 const WIDGET: &str = "/apis/example.com/v1/namespaces/shop/widgets/db";
 const SNAPSHOTS: &str = "/apis/snapshot.storage.k8s.io/v1/namespaces/shop/volumesnapshots";
@@ -65,7 +65,7 @@ struct Rows {
 /// The operator overwrites the disk as soon as it has its object. `status` is what each snapshot gets.
 fn restore_beside_snapshots(flags: &str, status: &Value) -> (String, Rows) {
     let rows = Mutex::new(Rows { disk: 100, snapshot: None });
-    let output = deleted_database().run_beside(&format!("restore -f DIR --yes {flags}"), |server| {
+    let output = deleted_database().run_in_steps(&format!("restore -f DIR --yes {flags}"), |server| {
         let mut rows = rows.lock().unwrap();
         if server.object("widgets.example.com", "shop", "db").is_some() {
             rows.disk = 10;
@@ -107,7 +107,7 @@ fn x10_lost_condition_returns_or_gets_a_warning() {
                 .object("widgets.example.com", "shop", "db")
                 .is_some_and(|it| it.to_string().contains("BackupRestored"))
         };
-        let output = site.run_beside("restore -f DIR --yes --no-snapshot", |server| {
+        let output = site.run_in_steps("restore -f DIR --yes --no-snapshot", |server| {
             let mut left = left.lock().unwrap();
             if has_condition(server) && 0 < *left {
                 *left -= 1;
@@ -127,7 +127,7 @@ fn x10_many_disks_share_their_lists() {
         let output = site.run("delete widgets,pvc --all --keep-volumes --yes --save DIR");
         assert_eq!(site.volumes().matches("Retain Released").count(), count, "{output}");
         site.front.with(|server| server.forget_requests());
-        let output = site.run_beside("restore -f DIR --yes --timeout 3s", |server| {
+        let output = site.run_in_steps("restore -f DIR --yes --timeout 3s", |server| {
             set_statuses(server, &json!({"error": {"message": "quota exceeded"}}));
         });
         site.front.with(|server| {
@@ -151,11 +151,65 @@ fn x10_stopped_sets_are_named_after_one_failed_list() {
     }
     site.apply("disk shop/data-shop-1 Delete");
     site.run("delete pvc --all -A --keep-volumes --yes --save DIR");
-    let output = site.run_beside("restore -f DIR --yes", |server| {
+    let output = site.run_beside("restore -f DIR --yes --no-snapshot", |server| {
         if server.objects(CLAIMS).len() == 4 && server.faults.is_empty() {
             server.faults.push(FaultRule::new("*/bank/statefulsets", Effect::CutBefore));
         }
     });
     let steps = ["cafe --replicas=1 -n cafe", "shop --replicas=2 -n shop", "statefulset bank"];
     assert_eq!(steps.map(|step| output.contains(step)), [true, true, false], "{output}");
+}
+
+const DELETE_CLASS: &str = "delete volumesnapshotclasses.snapshot.storage.k8s.io/copies";
+
+/// The arguments of the printed command that has `flag`.
+#[track_caller]
+pub fn way_on(output: &str, flag: &str) -> String {
+    let mut commands = output.lines().filter_map(|line| Some(line.split_once("kubectl gc ")?.1));
+    let command = commands.find(|command| command.contains(flag)).expect(output);
+    let words = command.split(' ').filter(|word| !word.starts_with("--kubeconfig"));
+    Vec::from_iter(words).join(" ")
+}
+
+fn has_database(site: &Site) -> bool {
+    let database = site.front.with(|server| server.object("widgets.example.com", "shop", "db"));
+    database.is_some_and(|database| !is_terminating(&database))
+}
+
+/// A running database whose finalizer may erase its disk.
+fn database_with_finalizer() -> Site {
+    let site = database_with_disks(&["data".into()]);
+    site.apply("uses pod/db-0 @shop data");
+    let finalizer = json!({"metadata": {"finalizers": ["example.com/drop-tables"]}});
+    site.front.with(|server| patch(server, WIDGET, &finalizer));
+    site
+}
+
+#[test]
+fn x10_yes_runs_no_finalizer_without_a_snapshot() {
+    for obstacle in [DELETE_CLASS, "delete persistentvolumeclaim/data @shop"] {
+        let site = database_with_finalizer();
+        site.apply(obstacle);
+        let output = site.run("delete widget/db --keep-volumes --yes --wait=false --save DIR");
+        assert!(has_database(&site) && output.ends_with("exit status 3\n"), "{output}");
+        assert_eq!(site.volumes(), "disk-data Delete Bound", "{output}");
+
+        let output = site.run(&format!("{} --yes", way_on(&output, "--allow-data-loss")));
+        assert!(!has_database(&site) && output.contains("may have erased their data"), "{output}");
+        assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+    }
+}
+
+#[test]
+fn x10_yes_starts_nothing_without_a_snapshot_class() {
+    for command in ["restore -f DIR", "undo widget/db pvc/data --save DIR"] {
+        let site = deleted_database();
+        site.apply(DELETE_CLASS);
+        let output = site.run(&format!("{command} --yes"));
+        assert!(!has_database(&site) && output.ends_with("exit status 3\n"), "{output}");
+
+        let output = site.run(&format!("{} --yes", way_on(&output, "--no-snapshot")));
+        assert!(has_database(&site) && output.contains("will get the only copy"), "{output}");
+        assert_eq!(site.volumes(), "disk-data Retain Bound", "{output}");
+    }
 }

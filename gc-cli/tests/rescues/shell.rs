@@ -1,9 +1,12 @@
 //! Runs `kubectl gc`, interrupts it, and stands in for kubectl in the commands that it prints.
 
+use std::cell::RefCell;
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use gc_cli::Terminal;
 use gc_tests::http::Front;
@@ -13,12 +16,17 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::api::{APPLICATION, APPLICATION_SET, CLAIM, CONTENT, POD, RELEASE, SNAPSHOT, VOLUME};
+use super::clock::{Clock, SeededScheduler};
 use super::disturbance::{Disturbance, error};
-use super::setup::{Setup, Snapshots};
+use super::setup::Setup;
 use super::world::World;
+
+/// How long the user takes to begin a command.
+const TYPING: Duration = Duration::from_secs(1);
 
 pub struct Shell {
     front: Front,
+    clock: Clock,
     world: Arc<Mutex<World>>,
     directory: TempDir,
     random: Random,
@@ -30,6 +38,8 @@ pub struct Shell {
     pub failing_request: Option<usize>,
     /// The sync acts during the next command, after this many requests.
     pub sync_after: Option<usize>,
+    /// Whether the user gives up if a snapshot is missing.
+    pub insists_on_snapshots: bool,
     /// How many requests the last command has sent.
     pub requests: usize,
     pub story: String,
@@ -64,10 +74,14 @@ impl Write for Screen<'_> {
 
 impl Shell {
     pub fn new(setup: Setup, seed: u64) -> Shell {
-        let front = crate::world::start("").0;
+        let clock = Clock::new();
+        let mut server = ApiServer::started_at(1, clock.now() - Duration::from_hours(72));
+        server.simulated_time = Some(clock.now());
+        let front = Front::start(server).unwrap();
         let world = Arc::new(Mutex::new(front.with(|server| World::new(setup, server))));
         Shell {
             front,
+            clock,
             world,
             directory: TempDir::new().unwrap(),
             random: Random::new(!seed),
@@ -75,6 +89,7 @@ impl Shell {
             status: 0,
             failing_request: None,
             sync_after: None,
+            insists_on_snapshots: false,
             requests: 0,
             story: format!("{setup:?}\n"),
         }
@@ -83,6 +98,7 @@ impl Shell {
     /// Lets the controllers react afterwards.
     pub fn with<T>(&self, act: impl FnOnce(&mut World, &mut ApiServer) -> T) -> T {
         self.front.with(|server| {
+            server.simulated_time = Some(self.clock.now());
             let mut world = self.world.lock().unwrap();
             let result = act(&mut world, server);
             world.settle(server);
@@ -97,28 +113,31 @@ impl Shell {
     }
 
     /// Returns the output, or `None` if the command was interrupted. If it stops for a late snapshot, the user repeats the
-    /// restore, and gives the snapshots up if the driver fails.
+    /// restore. If no snapshot can be taken, the user runs the printed command that goes on without one.
     pub fn gc(&mut self, arguments: &str, interruption: Option<Interruption>) -> Option<Value> {
         let told_before = self.story.len();
         let output = self.gc_once(arguments, interruption)?;
-        if !self.story[told_before..].contains("add --no-snapshot") {
+        let told = &self.story[told_before..];
+        if !told.contains("a snapshot is missing") {
             return Some(output);
         }
+        let is_deletion = arguments.starts_with("delete");
         let is_hopeless = self.with(|world, _| {
-            world.check.has_unfinished_run = true;
-            world.setup.snapshots == Snapshots::Failing || world.has_snapshot_without_disk
+            world.check.has_unfinished_run |= !is_deletion;
+            !world.setup.can_take_snapshots() || world.is_tenant || world.has_snapshot_without_disk
         });
-        if self.had_error {
+        if self.had_error || self.insists_on_snapshots {
             return Some(output);
         }
-        let mut again = match output["saved"]["file"].as_str() {
-            Some(file) => format!("restore -f {file}"),
-            None => arguments.into(),
-        };
-        if is_hopeless {
-            again += " --no-snapshot";
+        if is_hopeless || is_deletion {
+            let flag = if is_deletion { "--allow-data-loss" } else { "--no-snapshot" };
+            let way_on = printed_command_with(flag, told).expect(&self.story).to_owned();
+            return self.paste(&way_on);
         }
-        self.gc(&again, None)
+        match output["saved"]["file"].as_str() {
+            Some(file) => self.gc(&format!("restore -f {file}"), None),
+            None => self.gc(arguments, None),
+        }
     }
 
     fn gc_once(&mut self, arguments: &str, interruption: Option<Interruption>) -> Option<Value> {
@@ -127,23 +146,26 @@ impl Shell {
         if !arguments.contains("--save") {
             line += &format!(" --save {}", self.folder("later"));
         }
-        // A busy machine must not make a working snapshot miss the timeout.
-        let is_in_vain =
-            self.with(|world, _| world.setup.snapshots == Snapshots::Failing && !world.has_driver_recovered);
-        line += if is_in_vain { " --timeout 3s" } else { " --timeout 20s" };
+        if !arguments.contains("--timeout") {
+            line += " --timeout 20s";
+        }
+        self.front.with(|server| self.clock.advance(server, TYPING));
 
-        let random = Random::new(self.random.below(1 << 30) as u64);
+        let command_seed = self.random.below(1 << 30) as u64;
+        let random = Random::new(command_seed);
+        let scheduler =
+            SeededScheduler { clock: self.clock.clone(), random: RefCell::new(Random::new(!command_seed)) };
         let disturbance = self.with(|world, _| {
             world.check.disks_before = world.disks.clone();
             world.check.has_replaced |= arguments.contains("--replace");
             world.check.is_restoring = arguments.starts_with("restore");
             world.check.has_synced = false;
+            world.check.waives_snapshots =
+                arguments.contains("--no-snapshot") || arguments.contains("--allow-data-loss");
             let may_destroy =
                 arguments.contains("--allow-data-loss") || arguments.contains("--delete-snapshots");
             world.check.is_finishing = arguments.contains("--finish") && !may_destroy;
-            let is_rescuing = !arguments.starts_with("delete")
-                && !arguments.contains("--finish")
-                && !arguments.contains("--no-snapshot");
+            let is_rescuing = !arguments.starts_with("delete") && !arguments.contains("--finish");
             Arc::new(Mutex::new(Disturbance::new(world.setup, random, is_rescuing)))
         });
         disturbance.lock().unwrap().failing_request = self.failing_request.take();
@@ -155,8 +177,8 @@ impl Shell {
         let mut screen = Screen { world: &self.world, is_interrupted: &is_interrupted };
         let mut out = Vec::new();
         let words = line.split_whitespace().map(Into::into);
-        let status =
-            catch_unwind(AssertUnwindSafe(|| gc_cli::run(words, Terminal::default(), &mut out, &mut screen)));
+        let run = || gc_cli::run(words, Terminal::default(), &mut out, &mut screen);
+        let status = catch_unwind(AssertUnwindSafe(|| gc_threads::simulate(Rc::new(scheduler), run)));
         let is_interrupted = is_interrupted.load(Ordering::SeqCst);
         assert!(status.is_ok() || is_interrupted, "{line} has panicked after:\n{}", self.story);
 
@@ -187,6 +209,7 @@ impl Shell {
         let end = output.as_ref().map_or(format!("{interruption:?}"), Value::to_string);
         self.story +=
             &format!("$ kubectl gc {arguments}\n{}{warnings}{end}\n", disturbance.lock().unwrap().story);
+        self.story += &format!("({} requests until {})\n", self.requests, self.clock.now());
         output
     }
 
@@ -199,9 +222,12 @@ impl Shell {
         let is_interrupted = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&is_interrupted);
         let world = Arc::clone(&self.world);
+        let clock = self.clock.clone();
         self.front.before_each_request(move |server, request| {
             let mut world = world.lock().unwrap();
+            server.simulated_time = Some(clock.now());
             world.before_request(server, request);
+            clock.advance(server, world.latency_of(request));
             let is_write = request.method != Method::Get && !request.target.contains("dryRun");
             match &mut interruption {
                 None => {}
@@ -261,6 +287,12 @@ impl Shell {
         }
         None
     }
+}
+
+/// The command of the plugin that has `flag`, among the lines of the standard error in `told`.
+fn printed_command_with<'a>(flag: &str, told: &'a str) -> Option<&'a str> {
+    let mut commands = told.lines().filter_map(|line| Some(&line[line.find("kubectl gc ")?..]));
+    commands.find(|command| command.contains(flag))
 }
 
 /// The quoted argument of `-p`.

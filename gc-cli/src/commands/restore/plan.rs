@@ -1,12 +1,12 @@
 //! Makes the plan of a restore.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
 
 use gc_api::{ObjectExt, Reference, is_built_in};
 use gc_deployers::sync::deployers_of;
 use gc_print::Command;
 use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Preparation, Prepared, Reason, Restore};
+use gc_threads::Instant;
 use serde_json::Value;
 
 use super::again::Arguments;
@@ -207,7 +207,7 @@ impl<'a> Plan<'a> {
         true
     }
 
-    /// With `--no-snapshot`, an application that has gone on without its disks can get them.
+    /// An application that still runs gets a disk as soon as its PVC is back, so `--no-snapshot` warns before the question.
     pub(super) fn warn_about_running(&self, out: &mut Report<'_>) {
         let claims =
             self.handovers.iter().filter(|handover| handover.receivers.is_empty()).map(|it| &it.claim);
