@@ -106,7 +106,6 @@ fn writes(front: &Front) -> String {
         let writes = server.requests().filter(|it| it.method != Method::Get && it.user_agent != "world");
         // `why` checks with an empty dry run whether updates are refused.
         let writes = writes.filter(|it| it.method != Method::Patch || !it.target.ends_with("?dryRun=All"));
-        let writes = writes.filter(|it| !it.target.ends_with("/selfsubjectaccessreviews"));
         writes.map(|it| format!("{:?} {} {}\n", it.method, it.target, it.code)).collect()
     })
 }
@@ -820,17 +819,6 @@ fn role_in_use_is_not_deleted() {
     assert_eq!(delete(&front, "clusterrole/ops --include-stranded", 3, bindings), [""; 0]);
     assert_eq!(delete(&front, "role/ops", 3, "strand rolebinding.rbac.authorization.k8s.io/local;"), [""; 0]);
     assert_eq!(delete(&front, "role/ops rolebinding/local", 0, "Done.").len(), 2);
-}
-
-#[test]
-fn user_does_not_delete_own_permissions() {
-    let front =
-        cluster(&format!("{ROLE_BINDINGS}\ncm/a @shop\nrolebindings/ci @shop\nrolebindings/app @shop"));
-    let reason = r#"RBAC: allowed by RoleBinding "ci/shop" of ClusterRole "admin" to User "ci""#;
-    let review = Effect::Json(json!({"status": {"allowed": true, "reason": reason}}));
-    front.with(|server| server.faults.push(FaultRule::new("*/selfsubjectaccessreviews", review)));
-    assert_eq!(delete(&front, "cm/a rolebinding/ci --allow-stranded", 3, "would lock you out"), [""; 0]);
-    assert_eq!(delete(&front, "cm/a rolebinding/app", 0, "Done.").len(), 2);
 }
 
 #[test]

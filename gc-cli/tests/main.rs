@@ -21,6 +21,7 @@ mod journal;
 mod k9s;
 mod krew;
 mod lists;
+mod locked_out;
 mod loss;
 mod manifests;
 mod open_rescues;

@@ -86,3 +86,21 @@ fn x10_namesake_with_a_living_service_stays() {
     assert!(output.contains("the new object stays") && output.contains("exit status 0\n"), "{output}");
     assert!(front.with(|server| server.object(CONFIGURATIONS, "", "policy").is_some()));
 }
+
+/// The deletion can take the user's own permissions along.
+#[test]
+fn x10_denied_checks_after_the_deletion_are_named() {
+    for (denied, expected) in [
+        ("*/validatingwebhookconfigurations", "cannot check for webhooks that were left behind"),
+        ("*/pods/*", "cannot check whether pod/widget-operator-1 has stopped"),
+    ] {
+        let front = cluster();
+        front.before_each_request(move |server, _| {
+            if server.object("deployments.apps", "system", "widget-operator").is_none() {
+                apply(server, Timestamp::now(), &format!("failing 403 {denied}"));
+            }
+        });
+        let output = run_beside(&front, DELETE, None, |_| ());
+        assert!(output.contains(expected), "{output}");
+    }
+}

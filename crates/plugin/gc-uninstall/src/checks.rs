@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use gc_assess::Loss;
-use gc_graph::{Node, Uid};
+use gc_graph::Uid;
 use gc_inventory::Inventory;
 
 use crate::index::Index;
@@ -48,12 +48,4 @@ pub fn new_losses<'a>(losses: &'a [Loss], shown: &BTreeSet<Uid>) -> Vec<&'a Loss
 /// The objects that a later plan waits for, although reads have shown them to be `gone`.
 pub fn listed_although_gone(plan: &Plan, gone: &BTreeSet<Uid>) -> Vec<Uid> {
     plan.stages.iter().flat_map(|stage| &stage.awaited).filter(|uid| gone.contains(uid)).cloned().collect()
-}
-
-/// Whether the `reason` of an access review in `namespace` names an object. RBAC writes, for example: `allowed by
-/// RoleBinding "ci/shop" of Role "deploy" to ServiceAccount "ci/shop"`.
-pub fn is_named_by_rbac(node: Node<'_>, reason: &str, namespace: &str) -> bool {
-    let (kind, name) = (node.kind(), node.name());
-    reason.contains(&format!(" {kind} \"{name}/{}\"", node.namespace()))
-        || ["", namespace].contains(&node.namespace()) && reason.contains(&format!(" {kind} \"{name}\""))
 }

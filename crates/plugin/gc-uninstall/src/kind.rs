@@ -27,12 +27,8 @@ pub fn can_serve(node: Node<'_>) -> bool {
     }
 }
 
-/// Whether an object is a service account, a role or a binding.
-pub fn is_permission(node: Node<'_>) -> bool {
-    Role::of(node) == Role::Permission
-}
-
-/// What a kind can be for a controller. The last stage sends its requests in this order.
+/// What a kind can be for a controller. A stage sends its requests in this order, but as a rule those for
+/// permissions last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Role {
     /// A webhook configuration or an APIService.

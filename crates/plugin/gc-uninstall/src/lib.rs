@@ -22,6 +22,6 @@ pub mod services;
 pub use approval::Approval;
 pub use deletion::Deletion;
 pub use index::Index;
-pub use kind::{can_serve, is_permission};
+pub use kind::can_serve;
 pub use need::{Need, Reason};
 pub use plan::{Delete, Plan, Stage, StageKind, Stranded};

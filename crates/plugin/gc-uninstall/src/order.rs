@@ -200,16 +200,23 @@ impl<'a> Order<'a> {
 
     /// Groups requests by role. Targets come first, so that no cascade reaches them before their own policy does.
     fn batches(&self, objects: &[Uid]) -> Vec<Vec<Delete>> {
-        let mut batches: BTreeMap<(bool, Role), Vec<Delete>> = BTreeMap::new();
+        let mut batches: BTreeMap<(bool, bool, Role), Vec<Delete>> = BTreeMap::new();
         for uid in objects {
             let is_target = self.targets.contains(uid);
             // A second DELETE could change the policy that somebody else has chosen.
             if is_target || self.node(uid).is_some_and(|it| !it.is_being_deleted()) {
                 let delete = Delete { uid: uid.clone(), policy: self.policy(uid), is_target };
-                batches.entry((!is_target, self.role(uid))).or_default().push(delete);
+                let role = self.role(uid);
+                batches.entry((!is_target, self.is_sent_last(role), role)).or_default().push(delete);
             }
         }
         batches.into_values().collect()
+    }
+
+    /// Permissions go last, because the user may need them for the other requests. With Orphan, they stay ahead of
+    /// CRDs: the cascade of a CRD could reach them first, and delete the dependents that are to be orphaned.
+    fn is_sent_last(&self, role: Role) -> bool {
+        role == Role::Permission && self.deletion.policy != Propagation::Orphan
     }
 
     /// The deleted objects among `start`, and those that `next` leads to from them.

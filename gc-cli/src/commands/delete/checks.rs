@@ -1,17 +1,12 @@
 //! Words the reasons not to carry out a plan. They are checked before each stage.
 
-use std::collections::BTreeSet;
-
-use gc_api::json::Json;
-use gc_client::Error;
 use gc_graph::Uid;
 use gc_uninstall::{Reason, checks};
 use gc_why::PROTECTION_LABEL;
-use serde_json::json;
 
 use super::Flags;
 use super::gaps::{Gaps, check_permissions};
-use crate::cluster::{ClusterView, map_in_parallel};
+use crate::cluster::ClusterView;
 use crate::commands::preview::Survey;
 use crate::output::failure::Failure;
 use crate::output::style::Style;
@@ -100,44 +95,4 @@ pub(super) fn check_kept(
         cluster.names(&lost, style)
     ))
     .hint("leave that out, or add --include-kept"))
-}
-
-/// Fails if one of the `targets` is the binding, role or account by which the user may delete them.
-pub(super) fn check_own_access(cluster: &ClusterView, targets: &[Uid], style: &Style) -> Result<(), Failure> {
-    let nodes = targets.iter().filter_map(|uid| cluster.inventory.graph().get(uid));
-    let mut grants = Vec::from_iter(nodes.clone().filter(|node| gc_uninstall::is_permission(*node)));
-    if grants.is_empty() {
-        return Ok(());
-    }
-    let places = nodes.filter_map(|node| {
-        let resource = cluster.inventory.resource(node)?;
-        // The API server authorizes the deletion of a namespace within that namespace.
-        let namespace = if node.kind() == "Namespace" { node.name() } else { node.namespace() };
-        Some([&resource.group, &resource.resource, namespace])
-    });
-    let reviews =
-        map_in_parallel(Vec::from_iter(BTreeSet::from_iter(places)), |[group, resource, namespace]| {
-            let attributes =
-                json!({"verb": "delete", "group": group, "resource": resource, "namespace": namespace});
-            let review = cluster.ask(&resource, |client| client.review_own_access(&attributes));
-            review.needed().map(|status| (namespace, status))
-        });
-    let reviews = match reviews.into_iter().collect::<Result<Vec<_>, _>>() {
-        // A server without access reviews has no RBAC.
-        Err(Error::Status(status)) if status.code == 404 => return Ok(()),
-        reviews => reviews?,
-    };
-    grants.retain(|node| {
-        reviews
-            .iter()
-            .any(|(namespace, status)| checks::is_named_by_rbac(*node, status.text("reason"), namespace))
-    });
-    if grants.is_empty() {
-        return Ok(());
-    }
-    let names = cluster.names(&Vec::from_iter(grants.iter().map(|node| node.uid())), style);
-    Err(Failure::refused(format!(
-        "the deletion would lock you out, because your permissions come from {names}"
-    ))
-    .hint("leave that out, or have another user run the command"))
 }

@@ -52,10 +52,13 @@ impl Dependents {
         }
         let deadline = Instant::now() + limit.unwrap_or(WAIT_MAX).min(WAIT_MAX);
         loop {
-            waiting::remove_deleted(cluster, &mut dependents);
+            let error = waiting::remove_deleted(cluster, &mut dependents);
             if dependents.is_empty() {
                 return Ok(Vec::new());
             } else if deadline <= Instant::now() {
+                if let Some(error) = error {
+                    out.warn(format!("cannot check whether all dependents are being deleted: {error}"));
+                }
                 break;
             }
             thread::sleep(PAUSE);

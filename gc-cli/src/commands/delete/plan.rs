@@ -156,7 +156,6 @@ impl Change for Plan<'_> {
         let Plan { flags, selected, survey, gaps, kept_volumes, .. } = self;
         checks::check_kept(cluster, survey, &selected.kept, out.style)?;
         checks::check_plan(cluster, survey, flags, gaps, out.style)?;
-        checks::check_own_access(cluster, &selected.request.targets, out.style)?;
         consent::check(cluster, survey, flags, out)?;
         kept_volumes.iter_mut().try_for_each(KeptVolumes::check)?;
         let price = consent::price_of_including(cluster, &selected.request, survey, flags, out)?;

@@ -1,6 +1,6 @@
 //! Sends the requests of [`gc_uninstall::registrations`], for webhooks and API services that call a deleted Service.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use gc_api::{ObjectExt, Target};
@@ -26,6 +26,8 @@ pub(super) struct Registrations<'a> {
     /// The Services that the plan breaks, each with the workloads behind it.
     services: BTreeMap<Service, Vec<Object>>,
     shown: Shown,
+    /// The resources that the user could not list for the plan.
+    forbidden: BTreeSet<String>,
     sender: &'a Sender,
     /// The deleted pods beside the Services.
     pub(super) pods: Vec<Object>,
@@ -55,7 +57,8 @@ impl<'a> Registrations<'a> {
         let pods = pods.filter_map(|node| Object::find(cluster, &node.uid())).collect();
         let shown =
             if services.is_empty() { Shown::default() } else { Shown::new(&cluster.inventory, &survey.plan) };
-        Registrations { services, shown, sender, pods }
+        let forbidden = &cluster.gaps.forbidden() | &survey.unchecked;
+        Registrations { services, shown, forbidden, sender, pods }
     }
 
     /// Whether the plan has a registration that its operator could create again.
@@ -93,7 +96,7 @@ impl<'a> Registrations<'a> {
         sweep
     }
 
-    /// All registrations. The user knows already what they may not list.
+    /// All registrations. The plan has named what the user may not list, but the deletion can remove more permissions.
     fn list(&self, cluster: &Cluster, sweep: &mut Sweep) -> Vec<(Object, Value)> {
         let mut found = Vec::new();
         let resources = RESOURCES.iter().filter_map(|(group, resource)| cluster.built_in(group, resource));
@@ -107,7 +110,8 @@ impl<'a> Registrations<'a> {
                 found.push((Object { uid: whole.graph_uid(), target }, whole));
             });
             match listed.needed() {
-                Err(Error::Status(status)) if status.code == 403 => {}
+                Err(Error::Status(status))
+                    if status.code == 403 && self.forbidden.contains(&resource.to_string()) => {}
                 listed => sweep.error = sweep.error.take().or(listed.err()),
             }
         }

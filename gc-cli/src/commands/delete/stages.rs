@@ -44,6 +44,8 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 const DIAGNOSE_EVERY: Duration = Duration::from_secs(15);
 /// Without `--timeout`, the command stops when no object has gone for this long.
 const IDLE_MAX: Duration = Duration::from_secs(300);
+/// The wait ends if reads are denied for this long. An API server that is starting denies them for a moment.
+const DENIED_MAX: Duration = Duration::from_secs(5);
 /// How often a new plan is tried. Discovery takes a moment to notice that an API or a definition is gone.
 const SURVEYS_MAX: usize = 4;
 
@@ -376,12 +378,22 @@ impl<'a> Execution<'a> {
     ) -> Result<Option<Vec<Diagnosis>>, Failure> {
         let (mut pause, mut progressed, mut diagnosed) = (PAUSE_MIN, Instant::now(), Instant::now());
         let (mut told, mut told_at) = (0, Instant::now());
+        let mut allowed_at = Instant::now();
         loop {
             let before = objects.len();
             let error = waiting::remove_gone(cluster, &mut objects);
             let Some(first) = objects.first() else { return Ok(None) };
             if objects.len() < before {
                 progressed = Instant::now();
+            }
+            match &error {
+                Some(error) if waiting::is_denied(error) && allowed_at.elapsed() >= DENIED_MAX => {
+                    let message = format!("cannot check whether stage {} has finished", self.stages);
+                    let hint = "if you have deleted your own permissions, another user has to continue";
+                    return Err(Failure::new(message).because(error.clone()).hint(hint));
+                }
+                Some(error) if waiting::is_denied(error) => {}
+                _ => allowed_at = Instant::now(),
             }
             self.remove_returned_registrations(cluster, out);
             if let Some(tracker) = &mut self.tracker {

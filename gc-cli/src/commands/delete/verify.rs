@@ -49,14 +49,16 @@ pub(super) fn outlast_pods(
             .is_some_and(|meta| meta.being_deleted)
     };
     while registrations.can_return() {
-        waiting::remove_gone(cluster, &mut pods);
+        let error = waiting::remove_gone(cluster, &mut pods);
         let Some(first) = pods.first() else { return };
         let patience = if pods.iter().any(is_terminating) { PODS_WAIT_MAX } else { COLLECTOR_WAIT_MAX };
         if limit.unwrap_or(patience).min(patience) <= start.elapsed() {
             let names = and_more(first.name(cluster), pods.len() - 1);
-            return out.warn(format!(
-                "{names} has not stopped yet; if it creates a webhook again, delete that by hand"
-            ));
+            let state = match error {
+                Some(error) => format!("cannot check whether {names} has stopped ({error})"),
+                None => format!("{names} has not stopped yet"),
+            };
+            return out.warn(format!("{state}; if it creates a webhook again, delete that by hand"));
         }
         sweep(cluster, registrations, out);
         thread::sleep(PAUSE);

@@ -37,6 +37,11 @@ fn remove(cluster: &Cluster, objects: &mut Vec<Object>, keeps_terminating: bool)
     failure
 }
 
+/// Whether the user lacks the permission, or is a service account that no longer exists.
+pub(super) fn is_denied(error: &Error) -> bool {
+    matches!(error, Error::Status(status) if matches!(status.code, 401 | 403))
+}
+
 /// Whether reads prove that no object has the name of one of `objects`.
 pub(super) fn all_names_are_free(cluster: &Cluster, objects: &[Object]) -> bool {
     read_each(cluster, objects).iter().all(|read| matches!(read, Ok(None)))

@@ -190,8 +190,13 @@ impl KeptVolumes {
         sender: &Sender,
         has_finished: bool,
     ) -> Result<(), Failure> {
+        // If a read fails, the result must not show the planned policy as restored.
+        for row in self.rows.values_mut().filter(|row| row.state == State::PolicyRestored) {
+            row.state = State::StillRetained;
+        }
+        let phase = read::Phase::AfterDeletion { has_volumes: !self.rows.is_empty() };
         for attempt in 0..ATTEMPTS_MAX {
-            let mut storage = read::storage(cluster, &self.rules)?;
+            let mut storage = read::storage_at(phase, cluster, &self.rules)?;
             let namespaces = read::terminating_namespaces(cluster, &storage);
             storage.terminating_namespaces = namespaces.terminating;
             let mut patches = Vec::new();

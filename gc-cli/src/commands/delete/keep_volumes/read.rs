@@ -22,8 +22,28 @@ pub(crate) fn cannot_keep(names: &str, reason: &str) -> Failure {
 
 /// Also adds the claims to the inventory.
 pub(super) fn storage(cluster: &mut ClusterView, rules: &KeepVolumes) -> Result<Storage, Failure> {
+    storage_at(Phase::BeforeStage, cluster, rules)
+}
+
+/// When the storage is read, which decides what a denied list means.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Phase {
+    BeforeStage,
+    /// The deletion may have removed the user's permissions. The plan had PVs if `has_volumes`, and they would count as
+    /// lost if a denied list were taken for an empty one.
+    AfterDeletion {
+        has_volumes: bool,
+    },
+}
+
+pub(super) fn storage_at(
+    phase: Phase,
+    cluster: &mut ClusterView,
+    rules: &KeepVolumes,
+) -> Result<Storage, Failure> {
+    let needs_volumes = phase == Phase::AfterDeletion { has_volumes: true };
     let (volumes, is_forbidden) = match cluster.list_volumes(|volume| rules.concerns(volume)).needed() {
-        Err(error) if is_denied(&error) => (Vec::new(), true),
+        Err(error) if is_denied(&error) && !needs_volumes => (Vec::new(), true),
         listed => (listed?, false),
     };
     let mut storage = Storage { volumes, ..Storage::default() };
@@ -34,7 +54,7 @@ pub(super) fn storage(cluster: &mut ClusterView, rules: &KeepVolumes) -> Result<
     let lists = map_in_parallel(namespaces.clone(), |it| cluster.list_whole(&claims, it).needed());
     for (namespace, listed) in namespaces.into_iter().zip(lists) {
         match listed {
-            Err(error) if is_denied(&error) => {
+            Err(error) if is_denied(&error) && phase == Phase::BeforeStage => {
                 return Err(cannot_keep(
                     &format!("the claims in the namespace {namespace}"),
                     "you may not list them",

@@ -34,6 +34,7 @@ fn uninstall(world: &mut World<'_>) -> Result<()> {
     nothing_is_deleted_before_it_is_safe(lab)?;
     forbidden_deletion_leaves_the_contents(lab)?;
     built_in_rules_are_known(lab)?;
+    own_permissions_go_last(lab)?;
     let python = operator::kopf().with_file_name("python");
     let typed =
         format!("echo y | '{}' -c '{TERMINAL}' 'cat bundle.yaml | kubectl gc delete -f -'", python.display());
@@ -105,9 +106,24 @@ fn built_in_rules_are_known(lab: &mut Lab) -> Result<()> {
     contains(&output, &["you may not list them: podtemplates, csistoragecapacities", "Done."])?;
 
     contains(&lab.run(DELETE, 3)?, &["would strand rolebinding.rbac.authorization.k8s.io/db-operator"])?;
-    let own = "rolebinding/system:aggregate-to-admin -n default --as alice --yes --allow-unlisted";
-    contains(&lab.run(&format!("kubectl gc delete {own}"), 3)?, &["would lock you out"])?;
     lab.run("kubectl delete rolebinding db-operator -n default", 0).map(drop)
+}
+
+/// Continues with the bindings that [`built_in_rules_are_known`] has given to alice.
+fn own_permissions_go_last(lab: &mut Lab) -> Result<()> {
+    const AS_ALICE: &str = "-n default --as alice --yes --allow-unlisted --no-save";
+    lab.run(
+        "kubectl create rolebinding spare -n default --clusterrole system:aggregate-to-admin --user alice",
+        0,
+    )?;
+    contains(&lab.run(&format!("kubectl gc delete rolebinding/spare {AS_ALICE}"), 0)?, &["Done."])?;
+
+    // The pod has no kubelet and stays terminating, so the command still waits when RBAC has lost the bindings.
+    let own = "rolebinding/system:aggregate-to-admin";
+    lab.run(r#"kubectl run last -n default --image a --overrides '{"spec":{"nodeName":"none"}}'"#, 0)?;
+    let output = lab.run(&format!("kubectl gc delete {own} pod/last {AS_ALICE}"), 1)?;
+    contains(&output, &["cannot check whether stage 1 has finished"])?;
+    contains(&lab.run("kubectl get pod/last -n default -o yaml", 0)?, &["deletionTimestamp"])
 }
 
 fn interrupted_deletion_continues(lab: &mut Lab) -> Result<()> {
