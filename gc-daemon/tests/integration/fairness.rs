@@ -24,11 +24,16 @@ fn others_are_collected(world: &World) {
 /// Asserts that the selected objects of a resource are deleted in time.
 fn are_collected(world: &World, resource: &str, is_selected: impl Fn(&Value) -> bool) {
     let start = Instant::now();
+    until_collected(world, resource, is_selected);
+    assert!(start.elapsed() < OTHERS_WITHIN, "after {} s", start.elapsed().as_secs());
+}
+
+/// Waits until the selected objects of a resource are deleted.
+fn until_collected(world: &World, resource: &str, is_selected: impl Fn(&Value) -> bool) {
     // With thousands of objects, `show` would lock the server for so long that it delays the daemon.
     world.until("others are collected", |world| {
         world.server(|server| !server.objects(resource).iter().any(|it| is_selected(it)))
     });
-    assert!(start.elapsed() < OTHERS_WITHIN, "after {} s", start.elapsed().as_secs());
 }
 
 /// Other objects must still be collected when there are more unresponsive kinds than workers.
@@ -243,12 +248,12 @@ fn f2_owners_with_one_name_share_their_reads() {
     assert!(world.count(Method::Get, "/api/v1/namespaces/tenant/pods/same") < 2 * 200);
 }
 
-/// Reading one of the tenant's owners takes 400 ms, which is too short to trip the circuit breaker. The objects in the
-/// other namespace must still be collected in time. With plain round-robin, each of their deletions would wait for such
-/// a read, for half a minute in all.
+/// Reading one of the tenant's owners takes 400 ms, which is too short to trip the circuit breaker. With plain
+/// round-robin, each deletion in the other namespace would wait for such a read.
 #[test]
 fn f2_slow_attempts_leave_workers_for_others() {
-    let dependents = (0..300).map(|n| format!("\ncm/dependent-{n} @others owners=[cm/owner]"));
+    const DEPENDENTS: usize = 300;
+    let dependents = (0..DEPENDENTS).map(|n| format!("\ncm/dependent-{n} @others owners=[cm/owner]"));
     let objects = "cm/first @tenant\ncm/owner @others".to_owned() + &dependents.collect::<String>();
     let world = World::with(&objects, &["--concurrent-gc-syncs=4"], |server| {
         create_dependent(server, "tenant", "bait", (0..900).map(|n| reference("Pod", n, n)));
@@ -258,7 +263,21 @@ fn f2_slow_attempts_leave_workers_for_others() {
         10 < world.count_where(|it| path_of(it).contains("/tenant/pods/"))
     });
     world.delete("cm/owner @others", "Background");
-    others_are_collected(&world);
+    until_collected(&world, "configmaps", |it| it["metadata"]["namespace"] == "others");
+    // Requests are counted instead of seconds, because a busy machine delays both namespaces. Round-robin would send
+    // one slow read for each deletion.
+    let requests = world.requests();
+    let mut slow_reads = 0;
+    let mut deletes = 0;
+    for request in requests.iter().skip_while(|it| it.method != Method::Delete) {
+        if request.method == Method::Delete {
+            deletes += 1;
+        } else if deletes < DEPENDENTS && path_of(request).contains("/tenant/pods/") {
+            slow_reads += 1;
+        }
+    }
+    assert!(deletes >= DEPENDENTS, "{deletes} deletions");
+    assert!(slow_reads < DEPENDENTS / 2, "{slow_reads} slow reads during {DEPENDENTS} deletions");
 }
 
 /// Owners that have over 1,000 owners of their own must be read one at a time in each namespace, because each response
