@@ -24,6 +24,7 @@ mod lists;
 mod locked_out;
 mod loss;
 mod manifests;
+mod nested;
 mod open_rescues;
 mod preview;
 mod price;

@@ -5,14 +5,16 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Sender;
+use gc_api::json::format_time;
 use gc_daemon::flags::Flags;
 use gc_tests::http::Front;
 use gc_tests::sim::Timestamp;
 use gc_trash::Limits;
 use gc_trash_store::{PrivateKey, PublicKey, Store, read_index};
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::nested::nested;
 use crate::world::{apply, kubeconfig, run, start};
 
 const WEEK_S: i64 = 7 * 86_400;
@@ -104,6 +106,55 @@ fn x10_named_secret_comes_from_the_daemon() {
     let (address, _stop) = lab.serve();
     let output = lab.undo(&format!("secret/wanted --trash http://{address}"));
     assert!(lab.has_secret("wanted") && !lab.has_secret("older") && !lab.has_secret("newer"), "{output}");
+}
+
+#[test]
+fn x10_unreadable_entry_costs_only_itself() {
+    let lab = Lab::new("define Widget widgets.example.com");
+    let mut objects = [
+        ("example.com/v1", "Widget", "before"),
+        ("example.com/v1", "Widget", "deep"),
+        ("example.com/v1", "Widget", "later"),
+        ("v1", "PersistentVolumeClaim", "data"),
+        ("v1", "Secret", "key"),
+    ]
+    .map(|(api_version, kind, name)| {
+        let metadata = json!({"name": name, "namespace": "gone", "uid": name, "resourceVersion": "101"});
+        json!({"apiVersion": api_version, "kind": kind, "metadata": metadata})
+    });
+    objects[1]["spec"] = nested(130);
+    objects[3]["metadata"]["managedFields"] = json!([{"manager": "a", "fieldsV1": nested(130)}]);
+    let now_s = Timestamp::now().as_second();
+    let time_s = now_s - 3_600;
+    let metadata = json!({
+        "name": "gone", "uid": "gone", "resourceVersion": "100", "deletionTimestamp": format_time(time_s),
+    });
+    let mut namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata});
+    let line = |kind: &str, object: &Value| {
+        json!({"type": kind, "after": time_s, "time": time_s, "object": object}).to_string() + "\n"
+    };
+    let mut frame = line("MODIFIED", &namespace);
+    frame.extend(objects.iter().map(|object| line("DELETED", object)));
+    namespace["metadata"]["resourceVersion"] = "102".into();
+    frame += &line("DELETED", &namespace);
+    let limits = Limits { age_s: WEEK_S, bytes: 1 << 30 };
+    let mut store = Store::open(lab.trash().as_ref(), limits, now_s - WEEK_S).unwrap();
+    store.append(&lab.key, "gone", frame.as_bytes(), time_s).unwrap();
+    store.commit(now_s).unwrap();
+
+    let output = lab.undo(&format!("ns/gone --trash {}", lab.trash()));
+    for (resource, name, is_back) in [
+        ("widgets.example.com", "before", true),
+        ("widgets.example.com", "deep", false),
+        ("widgets.example.com", "later", true),
+        ("persistentvolumeclaims", "data", true),
+        ("secrets", "key", true),
+    ] {
+        let object = lab.front.with(|server| server.object(resource, "gone", name));
+        assert_eq!(object.is_some(), is_back, "{name}: {output}");
+    }
+    assert_says(&output, "deep -n gone: could not be read, and does not come back.");
+    assert!(!output.contains("damaged"), "{output}");
 }
 
 #[test]

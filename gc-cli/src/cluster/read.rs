@@ -10,7 +10,7 @@ use std::ops::ControlFlow;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gc_api::{ObjectExt, Target, is_built_in};
+use gc_api::{ObjectExt, Target, is_built_in, parse_object};
 use gc_client::{ApiResource, Client, Error, Fields, ListQuery, MetaRef, ObjectMeta, Request};
 use serde_json::Value;
 
@@ -217,7 +217,7 @@ impl Cluster {
     }
 
     fn document(&self, path: &str, accept: &str) -> Result<Value, Error> {
-        serde_json::from_slice(&self.client.send_ok(&Request::get(path, accept))?.body)
+        parse_object(&self.client.send_ok(&Request::get(path, accept))?.body)
             .map_err(|cause| Error::Decode { request: format!("GET {path}"), cause: cause.to_string() })
     }
 

@@ -138,7 +138,7 @@ impl Sender {
                     thread::sleep(status.retry_after.unwrap_or(Duration::from_secs(1)).min(PAUSE_MAX));
                     attempts += 1;
                 }
-                sent => return Ok(serde_json::from_slice(&sent?.body).unwrap_or_default()),
+                sent => return Ok(gc_api::parse_object(&sent?.body).unwrap_or_default()),
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use std::io::Read;
 
-use gc_api::escape_into;
+use gc_api::{ObjectExt, escape_into, is_stub, parse_object_or_stub};
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -20,28 +20,17 @@ struct Page<Item> {
     items: Option<Vec<Item>>,
 }
 
-/// Parses a page. An item that is nested too deeply is left out if `may_skip` is true for its namespace.
-fn parse_page(body: &[u8], may_skip: &mut dyn FnMut(&str) -> bool) -> serde_json::Result<Page<Value>> {
-    #[derive(Deserialize)]
-    struct Item {
-        metadata: Place,
-    }
-    #[derive(Deserialize)]
-    struct Place {
-        #[serde(default)]
-        namespace: String,
-    }
+/// Parses a page. An item whose contents cannot be parsed becomes a [stub](gc_api::parse_object_or_stub).
+fn parse_page(body: &[u8]) -> serde_json::Result<Page<Value>> {
     // Parsing the items one by one reads each twice.
     if let Ok(page) = serde_json::from_slice(body) {
         return Ok(page);
     }
-    let Page::<&RawValue> { metadata, items } = serde_json::from_slice(body)?;
+    let text = String::from_utf8_lossy(body);
+    let Page::<&RawValue> { metadata, items } = serde_json::from_str(&text)?;
     let mut objects = Vec::new();
     for item in items.unwrap_or_default() {
-        match serde_json::from_str(item.get()) {
-            Err(_) if may_skip(&serde_json::from_str::<Item>(item.get())?.metadata.namespace) => {}
-            object => objects.push(object?),
-        }
+        objects.push(parse_object_or_stub(item.get().as_bytes())?);
     }
     Ok(Page { metadata, items: Some(objects) })
 }
@@ -167,6 +156,31 @@ impl Client {
         sink: &mut dyn FnMut(Value),
         may_skip: &mut dyn FnMut(&str) -> bool,
     ) -> Result<Option<u64>, Error> {
+        let mut unparsed = None;
+        let version = self.list_with_stubs(resource, query, &mut |object| {
+            if !is_stub(&object) {
+                sink(object);
+            } else if !may_skip(object.namespace()) {
+                unparsed = Some(object.reference());
+            }
+        })?;
+        let Some(object) = unparsed else { return Ok(version) };
+        let request = format!("GET {}", resource.path(query.namespace, ""));
+        Err(Error::Decode { request, cause: format!("{} cannot be parsed", object.shown("")) })
+    }
+
+    /// Like [`Client::list_selected`], but `sink` receives a [stub](gc_api::parse_object_or_stub) for an object that
+    /// cannot be parsed.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::list_selected`].
+    pub fn list_with_stubs(
+        &self,
+        resource: &ApiResource,
+        query: ListQuery<'_>,
+        sink: &mut dyn FnMut(Value),
+    ) -> Result<Option<u64>, Error> {
         let path = resource.path(query.namespace, "");
         let selectors = query.selector_parameters();
         let accept = if query.is_metadata_enough { ACCEPT_METADATA_JSON } else { ACCEPT_JSON };
@@ -180,14 +194,14 @@ impl Client {
                 Err(error) if is_cache_behind(&error) => self.read_whole(&unpaged, accept)?,
                 body => body?,
             };
-            let page = parse_page(&body, may_skip).map_err(|cause| invalid(cause.to_string()))?;
+            let page = parse_page(&body).map_err(|cause| invalid(cause.to_string()))?;
             let version = page.metadata.version.and_then(|version| version.parse().ok());
             if query.version.is_some() && version != query.version {
                 if !query.name.is_empty() {
                     // Kubernetes 1.17 ignores the version in a list of one name.
                     let is_named = |object: &Value| object["metadata"]["name"] == query.name;
                     let mut sink = |object| Some(object).filter(is_named).into_iter().for_each(&mut *sink);
-                    return self.list_selected(resource, ListQuery { name: "", ..query }, &mut sink);
+                    return self.list_with_stubs(resource, ListQuery { name: "", ..query }, &mut sink);
                 }
                 return Err(invalid("the server does not list earlier versions".into()));
             }

@@ -154,7 +154,7 @@ pub(crate) fn check_segment(method: &Method, collection: &str, segment: &str) ->
 }
 
 pub(crate) fn decode_object(request: &Request<'_>, response: &Response) -> Result<serde_json::Value, Error> {
-    serde_json::from_slice(&response.body).map_err(|cause| undecodable(request, cause.to_string()))
+    gc_api::parse_object(&response.body).map_err(|cause| undecodable(request, cause.to_string()))
 }
 
 fn undecodable(request: &Request<'_>, cause: String) -> Error {

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde::Deserialize;
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 use crate::api::list_objects::ACCEPT_METADATA_JSON;
 use crate::http::{ACCEPT_JSON, Client, Request, Response};
@@ -14,7 +15,7 @@ use crate::{ApiResource, Error, ListQuery, Status};
 struct List {
     /// May be null, but must be present: other JSON is not an empty list.
     #[serde(deserialize_with = "Option::deserialize")]
-    items: Option<Vec<Value>>,
+    items: Option<Vec<Box<RawValue>>>,
 }
 
 impl Client {
@@ -65,10 +66,17 @@ impl Client {
         let request =
             Request::get(&path, if query.is_metadata_enough { ACCEPT_METADATA_JSON } else { ACCEPT_JSON });
         let mut response = self.send_without_waiting(&request)?;
-        let list: List = serde_json::from_slice(&response.body)
-            .map_err(|cause| Error::Decode { request: request.label(), cause: cause.to_string() })?;
+        let invalid = |cause: String| Error::Decode { request: request.label(), cause };
+        let list: List = serde_json::from_str(&String::from_utf8_lossy(&response.body))
+            .map_err(|cause| invalid(cause.to_string()))?;
+        let mut items = Vec::new();
+        for item in list.items.unwrap_or_default() {
+            items.push(
+                gc_api::parse_object(item.get().as_bytes()).map_err(|cause| invalid(cause.to_string()))?,
+            );
+        }
         // An aggregated API may ignore the selector.
-        let found = list.items.into_iter().flatten().find(|item| item["metadata"]["name"] == query.name);
+        let found = items.into_iter().find(|item| item["metadata"]["name"] == query.name);
         let Some(Value::Object(mut object)) = found else { return Err(not_found(resource, query.name)) };
         // The items of a built-in kind lack these.
         object.entry("apiVersion").or_insert_with(|| resource.api_version().into());

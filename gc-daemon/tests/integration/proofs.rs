@@ -95,6 +95,23 @@ fn trash_takes_no_volume_of_an_unreadable_claim() {
 }
 
 #[test]
+fn trash_covers_volume_of_deeply_nested_claim() {
+    let deep = (0..130).fold(json!({}), |inner, _| json!({ "f:a": inner }));
+    let managers = json!([{ "manager": "a", "fieldsV1": deep }]);
+    let metadata = json!({ "name": "data", "namespace": "ns", "uid": "claim", "managedFields": managers });
+    let claim = json!({ "metadata": metadata, "spec": { "volumeName": "disk" } });
+    let world = World::with("ns/ns\npv/disk", TRASH, |server| {
+        bind(server);
+        let annotations = json!({ "pv.kubernetes.io/provisioned-by": "ebs.csi.aws.com" });
+        patch(server, "pv/disk", &json!({ "metadata": { "annotations": annotations } }));
+        server.faults.push(FaultRule::new(&path("pvc/data @ns"), Effect::Json(claim)));
+        let date = Effect::Date("Wed, 01 Jan 2025 00:00:00 GMT".into());
+        server.faults.push(FaultRule::new(&path("pv/disk"), date));
+    });
+    world.until("the volume is marked", |world| trash_label(world) == "true");
+}
+
+#[test]
 fn trash_frees_no_volume_without_its_reads() {
     for broken in [path("pvc/data @ns"), path("pv/disk"), "/api/v1/persistentvolumes".into()] {
         needs_answer(&broken, TRASH, "pv/disk", expire, |world| trash_label(world).is_null());

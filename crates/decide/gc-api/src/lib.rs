@@ -19,6 +19,7 @@ mod meta;
 mod namespace_filter;
 mod object;
 mod outcome;
+mod parse;
 mod printable;
 mod quantity;
 mod request;
@@ -50,6 +51,7 @@ pub use object::{
     is_reserved, stateful_set,
 };
 pub use outcome::{Finding, Outcome, Why};
+pub use parse::{is_stub, parse_object, parse_object_or_stub};
 pub use printable::{printable, quoted, shell_word};
 pub use quantity::quantity;
 pub use request::{PatchedField, RETRY_AFTER_MAX, Reply, Request, Target};

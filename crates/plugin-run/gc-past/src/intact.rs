@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, is_stub};
 use gc_client::Client;
 use gc_undo::is_being_deleted;
 use serde_json::Value;
@@ -21,7 +21,7 @@ pub fn last_intact(client: &Client, place: Place<'_>, from: u64, uids: BTreeSet<
     watch.replay_until(from, &|| intact.borrow().is_empty(), &mut |kind, object| {
         if kind == "DELETED" || is_being_deleted(&object) {
             intact.borrow_mut().remove(object.uid());
-        } else if intact.borrow().contains(object.uid()) {
+        } else if intact.borrow().contains(object.uid()) && !is_stub(&object) {
             versions.insert(object.uid().to_owned(), object);
         }
     });

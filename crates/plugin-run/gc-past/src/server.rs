@@ -316,7 +316,7 @@ impl Past {
         })
     }
 
-    /// Returns the version of the list.
+    /// Returns the version of the list. `sink` receives a [stub](gc_api::parse_object_or_stub) for an unreadable object.
     pub(crate) fn list(
         &self,
         place: Place<'_>,
@@ -325,7 +325,7 @@ impl Past {
         sink: &mut dyn FnMut(Value),
     ) -> Result<u64, Gap> {
         let listed =
-            self.client.list_selected(place.resource, place.query(version, is_metadata_enough), sink)?;
+            self.client.list_with_stubs(place.resource, place.query(version, is_metadata_enough), sink)?;
         Ok(listed.unwrap_or(self.newest))
     }
 

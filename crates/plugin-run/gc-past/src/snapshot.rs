@@ -38,7 +38,8 @@ impl Past {
             let more = self.since(version, places, is_intact);
             self.fill_in(&mut found, &unread);
             found.merge(more);
-            for record in earlier.values().filter(|record| record.has_object()) {
+            // An unreadable object counts too, so that the command names it.
+            for record in earlier.values().filter(|record| record.has_object() || record.is_unreadable) {
                 if self.stands_in(record, &found, version) {
                     found.records.insert(record.uid.clone(), record.clone());
                 } else if let Some(listed) = found.records.get_mut(&record.uid) {

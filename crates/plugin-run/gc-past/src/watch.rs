@@ -1,12 +1,15 @@
 //! Replays the events that the server's watch cache still has. No event marks the end of the past, so a watch proves
 //! only what it has sent.
 
-use std::io::{self, BufReader};
+use std::collections::BTreeMap;
+use std::io::{self, BufRead, BufReader};
 use std::time::{Duration, Instant};
 
+use gc_api::parse_object_or_stub;
 use gc_client::{ApiResource, Client, Error, ListQuery, oldest_version, watch_error};
 use gc_undo::{Clock, Records, version_of};
-use serde_json::{Deserializer, Value};
+use serde_json::Value;
+use serde_json::value::RawValue;
 
 /// The shortest watch that the server allows.
 const WATCH_S: u32 = 1;
@@ -180,13 +183,14 @@ impl Watch<'_> {
             Err(error) => return refusal(error),
         };
         let mut last_event = Instant::now();
-        for event in Deserializer::from_reader(&mut stream).into_iter::<Value>() {
-            let mut event = event.map_err(|cause| Error::Decode {
-                request: format!("GET {path}"),
-                cause: cause.to_string(),
-            })?;
-            let mut object = event.get_mut("object").map(Value::take).unwrap_or_default();
-            if event["type"] == "ERROR" {
+        let invalid = |cause: String| Error::Decode { request: format!("GET {path}"), cause };
+        loop {
+            let mut line = Vec::new();
+            if stream.read_until(b'\n', &mut line).map_err(|cause| invalid(cause.to_string()))? == 0 {
+                return Ok(End::Timeout(last_event.elapsed()));
+            }
+            let (kind, mut object) = parse_event(&line).map_err(|cause| invalid(cause.to_string()))?;
+            if kind == "ERROR" {
                 // A connection is used again only if its response was read to the end. Another try needs a new one.
                 if (self.tries)() == 1 {
                     let _ = io::copy(&mut stream, &mut io::sink());
@@ -200,16 +204,25 @@ impl Watch<'_> {
                 object.pointer_mut("/metadata/managedFields").map(Value::take);
             }
             *seen = version_of(&object).max(*seen);
-            if let Some(kind @ ("ADDED" | "MODIFIED" | "DELETED")) = event["type"].as_str() {
-                sink(kind, object);
+            if matches!(&*kind, "ADDED" | "MODIFIED" | "DELETED") {
+                sink(&kind, object);
             }
             if is_complete(*seen) {
                 return Ok(End::Complete);
             }
             last_event = Instant::now();
         }
-        Ok(End::Timeout(last_event.elapsed()))
     }
+}
+
+/// The type and the object of an event. An unreadable object becomes a stub, so that it hides no later event.
+fn parse_event(line: &[u8]) -> serde_json::Result<(String, Value)> {
+    let text = String::from_utf8_lossy(line);
+    let fields: BTreeMap<String, &RawValue> = serde_json::from_str(&text)?;
+    let field = |key: &str| fields.get(key).map_or("null", |value| value.get());
+    let kind = serde_json::from_str(field("type"))?;
+    let object = parse_object_or_stub(field("object").as_bytes())?;
+    Ok((kind, object))
 }
 
 fn refusal(error: Error) -> Result<End, Error> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_client::Request;
+use gc_client::ListQuery;
 use gc_undo::{Gap, Record};
 use serde_json::Value;
 
@@ -14,8 +14,7 @@ use crate::server::{Past, Place};
 const SINGLE_OBJECTS_MAX: usize = 4;
 /// The same for namespaces.
 const SINGLE_NAMESPACES_MAX: usize = 32;
-/// `owner=helm,status in (uninstalling,uninstalled)`
-const UNINSTALLED_SELECTOR: &str = "owner%3Dhelm%2Cstatus+in+%28uninstalling%2Cuninstalled%29";
+const UNINSTALLED_SELECTOR: &str = "owner=helm,status in (uninstalling,uninstalled)";
 
 impl Past {
     /// Passes those of `wanted` to `sink` that exist at `version`. All are in `place`.
@@ -56,18 +55,9 @@ impl Past {
 
     /// The records of releases that Helm has begun to uninstall. Only a label shows that.
     pub(crate) fn read_uninstalled(&self, place: Place<'_>) -> Result<Vec<Value>, Gap> {
-        let collection = place.resource.path(place.namespace, "");
-        let name = place.query(None, false).selector_parameters();
-        let path = format!("{collection}?labelSelector={UNINSTALLED_SELECTOR}{name}");
-        let response = self.client.send_ok(&Request::get(&path, "application/json"))?;
-        let list: Value = serde_json::from_slice(&response.body).map_err(|it| Gap::Failed(it.to_string()))?;
+        let query = ListQuery { labels: UNINSTALLED_SELECTOR, ..place.query(None, false) };
         let mut records = Vec::new();
-        for mut fields in list["items"].as_array().into_iter().flatten().filter_map(Value::as_object).cloned()
-        {
-            fields.insert("apiVersion".into(), place.resource.api_version().into());
-            fields.insert("kind".into(), place.resource.kind.as_str().into());
-            records.push(fields.into());
-        }
+        self.client.list_with_stubs(place.resource, query, &mut |record| records.push(record))?;
         Ok(records)
     }
 }

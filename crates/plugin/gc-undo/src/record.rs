@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use gc_api::{ObjectExt, ObjectId, Reference, is_built_in};
+use gc_api::{ObjectExt, ObjectId, Reference, is_built_in, is_stub};
 use gc_deployers::helm::Release;
 use gc_loss::volume::{Volume, keys};
 use serde_json::{Value, json};
@@ -52,6 +52,8 @@ pub struct Record {
     pub trashed_s: Option<(i64, i64)>,
     /// Whether no source that was searched has the object any more, so that it cannot be taken back.
     pub is_name_only: bool,
+    /// Whether a source has the object, but only its metadata can be parsed.
+    pub is_unreadable: bool,
     /// When it was deleted, if only the journal knows it. Its versions are then no resourceVersions.
     pub(crate) noted_s: Option<Period>,
     /// Whether its deletion is probably the work of a program, and not of a person.
@@ -87,6 +89,7 @@ impl Record {
             release: None,
             trashed_s: None,
             is_name_only: false,
+            is_unreadable: false,
             noted_s: None,
             created_s: object.created_s(),
             created_at: None,
@@ -133,9 +136,15 @@ impl Record {
     }
 
     /// Keeps the whole object, as it is to be restored. For a volume, the latest version stays, because only its last
-    /// reclaim policy says whether the disk was kept.
+    /// reclaim policy says whether the disk was kept. After a [stub](gc_api::parse_object_or_stub), the record has no
+    /// object, because an earlier version would be restored as if it were the last.
     pub fn set_object(&mut self, object: &Value) {
         if self.is_core("PersistentVolume") && version_of(object) < self.json_version {
+            return;
+        }
+        self.is_unreadable = is_stub(object);
+        if self.is_unreadable {
+            self.json = None;
             return;
         }
         self.json_version = version_of(object);

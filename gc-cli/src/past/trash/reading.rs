@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::parse_object_or_stub;
 use gc_trash::{Entry, FileFrames, Query, Segment};
 use gc_trash_store::PrivateKey;
 use gc_undo::{Records, Replay};
@@ -83,7 +84,8 @@ impl<'a> Reading<'a> {
         let mut problem = file.problem;
         let mut lines = Vec::new();
         for frame in &file.frames {
-            if self.add_frame(frame, &mut lines).is_none() {
+            let is_complete = self.add_frame(frame, &mut lines);
+            if !is_complete {
                 problem = Some(UNOPENED.into());
             }
         }
@@ -99,21 +101,29 @@ impl<'a> Reading<'a> {
         }
     }
 
-    /// Adds the wanted entries of a frame to `lines`. Returns `None` if the frame cannot be read in full.
-    fn add_frame(&self, frame: &str, lines: &mut Vec<Line>) -> Option<()> {
-        let plain = self.key.open(frame)?;
+    /// Adds the wanted entries of a frame to `lines`. Returns whether all of the frame could be read.
+    fn add_frame(&self, frame: &str, lines: &mut Vec<Line>) -> bool {
+        let Some(plain) = self.key.open(frame) else { return false };
+        let mut is_complete = true;
         for line in plain.split_inclusive(|byte| *byte == b'\n') {
-            let entry: Entry<'_> = serde_json::from_slice(line).ok()?;
-            // A frame of format 1 has no time, so the source cannot leave it out.
-            if !(self.query.from_s..=self.query.to_s).contains(&entry.time_s) || !self.may_want(&entry) {
-                continue;
-            }
-            let object: Value = serde_json::from_str(entry.object.get()).ok()?;
-            if (self.is_wanted)(&object) {
-                lines.push(line.into());
+            match self.wants(line) {
+                Ok(true) => lines.push(line.into()),
+                Ok(false) => {}
+                Err(_) => is_complete = false,
             }
         }
-        Some(())
+        is_complete
+    }
+
+    /// An unreadable object is judged by its metadata, so that the command can name it.
+    fn wants(&self, line: &[u8]) -> serde_json::Result<bool> {
+        let entry: Entry<'_> = serde_json::from_slice(line)?;
+        // A frame of format 1 has no time, so the source cannot leave it out.
+        if !(self.query.from_s..=self.query.to_s).contains(&entry.time_s) || !self.may_want(&entry) {
+            return Ok(false);
+        }
+        let object = parse_object_or_stub(entry.object.get().as_bytes())?;
+        Ok((self.is_wanted)(&object))
     }
 
     /// A frame with one wanted entry has many others. This skips them without building their objects.
@@ -151,7 +161,7 @@ impl<'a> Reading<'a> {
         for line in self.files.into_iter().rev().flatten() {
             // `add_frame` has parsed this line before. As text, it took a fraction of the memory.
             let Ok(entry) = serde_json::from_slice::<Entry<'_>>(&line) else { continue };
-            let Ok(object) = serde_json::from_str(entry.object.get()) else { continue };
+            let Ok(object) = parse_object_or_stub(entry.object.get().as_bytes()) else { continue };
             replay.apply_trashed(entry.kind, &object, (entry.after_s, entry.time_s));
         }
         replay.finish().0

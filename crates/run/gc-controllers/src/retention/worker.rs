@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use gc_api::{ObjectExt, Propagation, Reply, Request, Target};
+use gc_api::{ObjectExt, Propagation, Reply, Request, Target, parse_object};
 use gc_client::{ApiResource, Error, ListQuery};
 use gc_core::Reason;
 use gc_graph::Uid;
@@ -56,7 +56,7 @@ impl RetentionController {
             }
             response => response.map_err(|error| error.to_string())?,
         };
-        let object: Value = serde_json::from_slice(&response.body).map_err(|error| error.to_string())?;
+        let object = parse_object(&response.body).map_err(|error| error.to_string())?;
         require_name(&object, name)?;
         let server_time_s =
             response.server_time_ms().ok_or("the API server has sent no Date header")? / 1_000;

@@ -162,9 +162,11 @@ impl Watcher {
                 Err(error) if error.kind() == ErrorKind::TimedOut => return Ok(false),
                 Err(error) => return Err(invalid(error.to_string())),
             }
+            // `managedFields` can have invalid UTF-8. The watch would end at such an event again and again.
+            let line = String::from_utf8_lossy(&line);
             // The message of a JSON error can quote the object.
             let event: Event<'_> =
-                serde_json::from_slice(&line).map_err(|_| invalid("an event is not valid".into()))?;
+                serde_json::from_str(&line).map_err(|_| invalid("an event is not valid".into()))?;
             if event.kind == "ERROR" {
                 return Err(watch_error(event.object.get()));
             }
