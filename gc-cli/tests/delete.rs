@@ -179,13 +179,13 @@ fn objects_with_finalizers_go_before_their_operator() {
         > Stage 2: deleting clusterrolebinding.rbac.authorization.k8s.io/widget-operator, customresourcedefinition.apiextensions.k8s.io/widgets.example.com, namespace/system
         > Done.
         > exit status 0
-        > Delete /apis/rbac.authorization.k8s.io/v1/clusterrolebindings/widget-operator?dryRun=All 200
         > Delete /apis/apiextensions.k8s.io/v1/customresourcedefinitions/widgets.example.com?dryRun=All 200
         > Delete /api/v1/namespaces/system?dryRun=All 200
+        > Delete /apis/rbac.authorization.k8s.io/v1/clusterrolebindings/widget-operator?dryRun=All 200
         > Delete /apis/example.com/v1/namespaces/system/widgets/a 200
-        > Delete /apis/rbac.authorization.k8s.io/v1/clusterrolebindings/widget-operator 200
         > Delete /apis/apiextensions.k8s.io/v1/customresourcedefinitions/widgets.example.com 200
         > Delete /api/v1/namespaces/system 200
+        > Delete /apis/rbac.authorization.k8s.io/v1/clusterrolebindings/widget-operator 200
     "#]]);
 }
 
