@@ -5,6 +5,7 @@ use serde_json::json;
 
 use crate::e2e::world::World;
 use crate::support::api::Api;
+use crate::support::collector::sum_of_samples;
 use crate::support::failure::{Result, ensure};
 use crate::support::kinds;
 use crate::support::poll::Poll;
@@ -29,14 +30,58 @@ const GAUGES: [&str; 4] = [
     "gc_orphaning_owners_waiting",
 ];
 
-/// Clients delete owners together with their dependents, so the collector's reads race with its watches.
+/// The histograms of gc-daemon that show a slow server, each with the bucket that a healthy one stays in. A read times
+/// out after 2 s, and a 404 counts as unconfirmed if the watch is 2 s behind.
+const LATENCIES: [(&str, &str); 2] =
+    [("rest_client_request_duration_seconds", "le=\"2\""), ("gc_watch_lag_seconds", "le=\"1\"")];
+const ROUNDS_MAX: usize = 5;
+
+/// One whole round of work must leave the counters unchanged. On a busy machine, the server is not always healthy, and
+/// the counters rise rightly. So a round is repeated if, and only if, gc-daemon has also counted a late answer.
 pub fn raises_no_alert(world: &mut World<'_>) -> Result<()> {
-    let before = counters(world)?;
+    let mut round = 1;
+    loop {
+        let late_before = late_answers(world)?;
+        let before = counters(world)?;
+        work(world, round)?;
+        let after = counters(world)?;
+        let late = late_answers(world)? - late_before;
+        if before == after || late == 0.0 || round == ROUNDS_MAX {
+            return ensure(before == after, || {
+                format!(
+                    "{COUNTERS:?} have risen from {before:?} to {after:?} in round {round}, with {late} late answers"
+                )
+            });
+        }
+        eprintln!(
+            "round {round} had {late} late answers, and the counters rose from {before:?} to {after:?}"
+        );
+        round += 1;
+    }
+}
+
+/// The number of responses and watch events that took longer than on a healthy server.
+fn late_answers(world: &mut World<'_>) -> Result<f64> {
+    // The count and the bucket must come from the same page, or an answer in between would count as late.
+    let page = world.wait_for_page("/metrics", "gc_watch_lag_seconds_count")?;
+    let mut late = 0.0;
+    for (histogram, bucket) in LATENCIES {
+        let all = sum_of_samples(&page, &format!("{histogram}_count"), "");
+        let in_time = sum_of_samples(&page, &format!("{histogram}_bucket"), bucket);
+        // Without the bucket, each answer would count as late, and excuse any round.
+        ensure(all == 0.0 || in_time > 0.0, || format!("{histogram} has no sample with {bucket}"))?;
+        late += all - in_time;
+    }
+    Ok(late)
+}
+
+/// Clients delete owners together with their dependents, so the collector's reads race with its watches.
+fn work(world: &mut World<'_>, round: usize) -> Result<()> {
     let namespace = world.namespace().to_owned();
     let api = world.api();
     in_parallel(8, OWNERS, |number| {
         let policy = [Background, Foreground, Orphan][number % 3];
-        create_and_delete(api, &namespace, &format!("owner-{number}"), policy)
+        create_and_delete(api, &namespace, &format!("owner-{round}-{number}"), policy)
     })?;
     world.eventually("all owners are gone", |api| {
         let left = api.list(&kinds::secret().path(&namespace, ""))?.len();
@@ -46,8 +91,7 @@ pub fn raises_no_alert(world: &mut World<'_>) -> Result<()> {
     for gauge in GAUGES {
         world.wait_for_page("/metrics", &format!("\n{gauge} 0\n"))?;
     }
-    let after = counters(world)?;
-    ensure(before == after, || format!("{COUNTERS:?} have risen from {before:?} to {after:?}"))
+    Ok(())
 }
 
 fn counters(world: &mut World<'_>) -> Result<Vec<f64>> {
