@@ -53,10 +53,10 @@ fn objects_of_a_definition_go_first() {
         "Widget a @shop !f\nWidget b @system !f\nWidget plain @shop",
         BUNDLE,
         &expect![[r#"
-        Clients: delete [a b], await [a b]
-        Registrations: delete [hook], await [hook]
-        Rest: delete [operator service settings account binding widgets.example.com system], await [account binding operator service settings system widgets.example.com]
-    "#]],
+            Clients: delete [a b], await [a b]
+            Registrations: delete [hook], await [hook]
+            Rest: delete [operator service settings widgets.example.com system account binding], await [account binding operator service settings system widgets.example.com]
+        "#]],
     );
 }
 
