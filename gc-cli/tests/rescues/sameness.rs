@@ -1,15 +1,17 @@
 //! After the exit status 0, the objects equal those that were deleted, and the pods have the images that they had.
+//! The same holds after the status 2 for a rollback, except that the workload has its earlier image.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use gc_api::ObjectExt;
+use gc_api::json::Json;
 use gc_tests::sim::ApiServer;
 use serde_json::{Value, json};
 
 use super::api::{CLAIM, DAEMON_SET, DATABASE, DEPLOYMENT, Kind, POD, SECRET, SET};
 use super::coverage::Situation;
-use super::rollouts::{Rollout, history, image, pods_of};
+use super::rollouts::{Rollout, history, image, pods_of, template};
 use super::user::User;
 use super::world::World;
 
@@ -32,6 +34,19 @@ impl Deleted {
             objects.extend(kind.list(server).into_iter().map(|object| (kind, object)));
         }
         Deleted { objects, images: images(server), history: history(server) }
+    }
+
+    /// Expects the workload with this name on the image that it had before its rollout.
+    fn roll_back(&mut self, name: &str) {
+        for (kind, object) in &mut self.objects {
+            if [SET.name, DAEMON_SET.name].contains(&kind.name) && object.name() == name {
+                Arc::make_mut(object)["spec"]["template"] = template(name, "15");
+            }
+        }
+        for image in &mut self.images {
+            *image = image.replace(&format!("{name}:broken"), &format!("{name}:15"));
+        }
+        self.images.sort();
     }
 
     /// Follows the changes of the objects that are still intact.
@@ -87,6 +102,20 @@ fn comparable(object: &Value) -> Value {
     })
 }
 
+/// The names of the workloads that were rolled back. Empty if the output also has another reason for the status 2.
+fn only_rollbacks(output: &Value) -> Vec<String> {
+    let mut names = Vec::new();
+    for entry in ["objects", "existing", "skipped"].into_iter().flat_map(|list| output.items(list)) {
+        for warning in entry.items("remarks").iter().filter(|remark| remark["warning"] == true) {
+            if warning["reason"] != "RolledBack" {
+                return Vec::new();
+            }
+            names.push(entry.text("name").to_owned());
+        }
+    }
+    if output.items("notIncluded").is_empty() { names } else { Vec::new() }
+}
+
 impl World {
     fn judge_objects(&mut self, server: &ApiServer) {
         for (kind, deleted) in &self.deleted.objects {
@@ -124,12 +153,16 @@ impl World {
 impl User {
     /// Call this after the first rescue.
     pub fn judge_sameness(&self) {
-        let is_promised = self.shell.status == 0
+        let rolled_back = if self.shell.status == 2 { only_rollbacks(&self.output) } else { Vec::new() };
+        let is_promised = (self.shell.status == 0 || !rolled_back.is_empty())
             && self.shell.with(|world, _| !world.check.has_reinstalled && !world.check.has_deleted_again);
         if !is_promised {
             return;
         }
         self.shell.with(|world, server| {
+            for name in &rolled_back {
+                world.deleted.roll_back(name);
+            }
             world.requests_until_ready = 0;
             world.settle(server);
             world.judge_objects(server);

@@ -32,7 +32,7 @@ pub struct User {
     /// The arguments of the command that takes the accident back.
     pub rescue: String,
     /// What the last command that has ended has printed.
-    output: Value,
+    pub output: Value,
 }
 
 pub fn play(seed: u64) -> Ending {

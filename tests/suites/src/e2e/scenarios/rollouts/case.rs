@@ -4,7 +4,6 @@ use gc_client::ApiResource;
 use gc_tests::random::Random;
 use serde_json::{Value, json};
 
-use super::kubelet::{CRASHING, UNPULLABLE};
 use crate::support::kinds;
 use crate::support::workloads::mount;
 
@@ -14,6 +13,10 @@ pub const WORKLOAD: &str = "worker";
 pub const NEIGHBOR: &str = "app";
 /// The image of all pods before the rollout.
 pub const INSTALLED: &str = "app:15";
+/// A pod with this image never starts.
+pub const UNPULLABLE: &str = "app:unpullable";
+/// A pod with this image starts, and never becomes ready.
+pub const CRASHING: &str = "app:crashing";
 /// Also the number of nodes.
 pub const REPLICAS: usize = 3;
 pub const PARTITION: usize = 2;

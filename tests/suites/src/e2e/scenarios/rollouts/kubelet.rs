@@ -7,17 +7,13 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
+use super::case::{CRASHING, UNPULLABLE};
 use super::observed::image;
 use crate::support::api::Api;
 use crate::support::failure::Result;
 use crate::support::json::ValueExt;
 use crate::support::kinds;
 use crate::support::threads::{self, lock};
-
-/// A pod with this image never starts.
-pub const UNPULLABLE: &str = "app:unpullable";
-/// A pod with this image starts, and never becomes ready.
-pub const CRASHING: &str = "app:crashing";
 
 const ROUND: Duration = Duration::from_millis(150);
 const SLOW_STOP: Duration = Duration::from_secs(3);

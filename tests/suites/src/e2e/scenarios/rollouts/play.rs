@@ -8,11 +8,12 @@ use gc_client::Propagation;
 use serde_json::{Value, json};
 
 use super::case::{
-    Case, Deletion, INSTALLED, Installer, Kind, NEIGHBOR, REPLICAS, Strategy, WORKLOAD, claim_spec,
+    CRASHING, Case, Deletion, INSTALLED, Installer, Kind, NEIGHBOR, REPLICAS, Strategy, UNPULLABLE, WORKLOAD,
+    claim_spec,
 };
 use super::checks;
 use super::interrupter::Interrupter;
-use super::kubelet::{CRASHING, UNPULLABLE, is_terminating};
+use super::kubelet::is_terminating;
 use super::lab::Lab;
 use super::observed::{Observed, image};
 use crate::support::failure::{Doing, Result, ensure};
