@@ -218,9 +218,26 @@ fn x10_later_run_keeps_a_newer_template() {
     lab.says(RESTORE, 1, "timed out");
     patch(&lab, SET, &json!({"spec": {"template": template("db:17")}}));
     observe(&lab);
-    let before = spec(&lab);
-    lab.says(RESTORE, 1, "has got another template");
-    assert_eq!(spec(&lab), before);
+    lab.says(RESTORE, 2, "differs from the saved object in spec.template");
+    assert_eq!([&spec(&lab)["template"], &spec(&lab)["replicas"]], [&template("db:17"), &json!(2)]);
+}
+
+/// The release ce5c7920 has left `OnDelete`, and the user has applied a fix since.
+#[test]
+fn x10_newer_template_still_gets_the_saved_strategy() {
+    let saved = rolling()["spec"].clone();
+    let first = json!({"replicas": 2, "template": template("db:15"), "updateStrategy": {"type": "OnDelete"}});
+    let object = json!({"metadata": {"name": "db", "annotations": mark(&saved)}, "spec": first});
+    let lab = lab(
+        &format!("post /apis/apps/v1/namespaces/shop/statefulsets {object}"),
+        rolling(),
+        stalled("Pending"),
+    );
+    patch(&lab, SET, &json!({"spec": {"template": template("db:17")}}));
+    observe(&lab);
+    lab.says(RESTORE, 2, "differs from the saved object in spec.template");
+    assert_eq!(spec(&lab)["template"], template("db:17"));
+    assert_eq!(spec(&lab)["updateStrategy"], saved["updateStrategy"]);
 }
 
 #[test]
@@ -283,7 +300,11 @@ fn x10_history_returns_if_the_user_may() {
     set["status"] = json!({"currentRevision": "db-16", "updateRevision": "db-16"});
     for (fault, has_history) in [("", true), ("failing 403 */controllerrevisions", false)] {
         let lab = lab(fault, set.clone(), dependents(&[16, 16]));
-        lab.says(RESTORE, 0, if has_history { "Created 2 objects" } else { "if you may create it" });
+        lab.says(
+            RESTORE,
+            0,
+            if has_history { "Created 2 objects" } else { "is missing for kubectl rollout undo" },
+        );
         assert!(lab.has("statefulsets.apps", "db"));
         assert_eq!(lab.has("controllerrevisions.apps", "db-15"), has_history);
     }
@@ -327,9 +348,9 @@ fn deployment(mut spec: Value, replicas: [u32; 3]) -> (Value, Vec<Value>) {
         let annotations = json!({"deployment.kubernetes.io/revision": tag.to_string()});
         json!({
             "apiVersion": "apps/v1", "kind": "ReplicaSet",
-            "metadata": {"name": format!("web-{tag}"), "namespace": "shop", "ownerReferences": owners, "annotations": annotations},
+            "metadata": {"name": format!("web-{tag}"), "uid": tag.to_string(), "namespace": "shop", "ownerReferences": owners, "annotations": annotations},
             "spec": {"replicas": replicas, "template": template(tag)},
-            "status": {"readyReplicas": if tag == 15 { replicas } else { 0 }},
+            "status": {"replicas": replicas, "readyReplicas": if tag == 15 { replicas } else { 0 }},
         })
     });
     let sets = sets.collect();
@@ -373,13 +394,34 @@ fn x10_old_pods_do_not_join_a_ready_deployment() {
     assert_eq!(replica_set(&lab, "web-15")["spec"]["replicas"], 0);
 }
 
+/// A Deployment with a PVC, whose only new pod has this phase. With `None`, the files lack that pod.
+fn stalled_with_pvc(phase: Option<&str>) -> Lab {
+    let volumes = json!([{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]);
+    let (web, mut dependents) = deployment(json!({"volumes": volumes}), [0, 1, 1]);
+    if let Some(phase) = phase {
+        let owners = json!([{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-16", "uid": "16", "controller": true}]);
+        let metadata = json!({"name": "web-16-a", "namespace": "shop", "ownerReferences": owners});
+        dependents.push(
+            json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "status": {"phase": phase}}),
+        );
+    }
+    lab("pvc/data @shop", web, dependents)
+}
+
 #[test]
 fn x10_stalled_deployment_keeps_its_new_image_off_the_pvc() {
-    let volumes = json!([{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]);
-    let (web, sets) = deployment(json!({"volumes": volumes}), [0, 1, 1]);
-    let lab = lab("pvc/data @shop", web, sets);
+    let lab = stalled_with_pvc(Some("Pending"));
     lab.says(RESTORE, 2, "as after kubectl rollout undo");
     let containers = &lab.object("deployments.apps", "shop", "web")["spec"]["template"]["spec"]["containers"];
     assert_eq!(containers[0]["image"], "web:15");
     assert_eq!(replica_set(&lab, "web-16")["spec"]["replicas"], 0);
+}
+
+#[test]
+fn x10_deployment_is_held_back_if_its_new_image_may_have_run() {
+    for phase in [Some("Running"), None] {
+        let lab = stalled_with_pvc(phase);
+        lab.says(RESTORE, 1, "held back");
+        assert!(!lab.has("deployments.apps", "web"));
+    }
 }

@@ -389,7 +389,8 @@ impl<'a> Execution<'a> {
             match &error {
                 Some(error) if waiting::is_denied(error) && allowed_at.elapsed() >= DENIED_MAX => {
                     let message = format!("cannot check whether stage {} has finished", self.stages);
-                    let hint = "if you have deleted your own permissions, another user has to continue";
+                    let hint = "if you have deleted your own permissions, only another user can run the command again, \
+                                with --ignore-not-found";
                     return Err(Failure::new(message).because(error.clone()).hint(hint));
                 }
                 Some(error) if waiting::is_denied(error) => {}

@@ -41,7 +41,8 @@ pub(super) fn decide<'a>(view: &View<'a>, index: usize, live: &Value, history: &
         decision.findings.push(DiskFinding::Imported);
         return Decision { next: Some(next), ..decision };
     }
-    if let Some(decision) = rollout::resume(view, item, live).or_else(|| rollout::renumber(item, live)) {
+    if let Some(decision) = rollout::resume(view, item, live).or_else(|| rollout::renumber(view, item, live))
+    {
         return decision;
     }
     let mut patch = patch_for(live);

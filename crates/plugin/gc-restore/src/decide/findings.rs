@@ -312,8 +312,6 @@ pub(crate) enum Failure {
     DeletedAgain,
     /// This workload has claims, and cannot start on the revisions that it ran.
     WouldUpgrade(Key),
-    /// Somebody has changed the earlier template with which this workload has begun.
-    TemplateChanged(Key),
     /// The plan has not created this application, and so has no safe point for it.
     Unplanned,
     UnknownKind {

@@ -169,10 +169,10 @@ impl<'a> Decision<'a> {
 
 pub(crate) fn decide<'a>(view: &View<'a>, index: usize, history: &History) -> Decision<'a> {
     let item = &view.archive.items[index];
-    // A workload does without history that the server has refused.
-    let is_skipped_revision = view.skips[index].is_some() && view.order.rollouts.workload_of(index).is_some();
+    // A workload does without a revision that the server has refused, and its controller may have made that one.
+    let is_settled_revision = view.order.rollouts.workload_of(index).is_some() && view.is_settled(index);
     if let Some(failure) = &history.failure
-        && !is_skipped_revision
+        && !is_settled_revision
     {
         return Decision::failed(failure.clone());
     }

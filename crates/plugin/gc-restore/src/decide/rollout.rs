@@ -145,9 +145,12 @@ fn is_observed(live: &Value) -> bool {
 
 /// Gives a ControllerRevision its saved number, if the controller has created it first. The controller begins with 1, so
 /// `kubectl rollout undo` would take an older revision for the previous one.
-pub(super) fn renumber<'a>(item: &Item, live: &Value) -> Option<Decision<'a>> {
+pub(super) fn renumber<'a>(view: &View<'_>, item: &Item, live: &Value) -> Option<Decision<'a>> {
     let number = item.object.number("revision");
-    if item.key.kind() != REVISION || live.number("revision") >= number {
+    if item.key.kind() != REVISION
+        || live.number("revision") >= number
+        || view.live.refused.contains_key(&item.key)
+    {
         return None;
     }
     let mut patch = patch_for(live);
@@ -158,9 +161,9 @@ pub(super) fn renumber<'a>(item: &Item, live: &Value) -> Option<Decision<'a>> {
 
 /// The second write, which gives a workload its postponed fields. `None` if it has none.
 pub(super) fn resume<'a>(view: &View<'_>, item: &Item, live: &Value) -> Option<Decision<'a>> {
-    let fields = postponed::fields(live)?;
+    let mut fields = postponed::fields(live)?;
     let mut decision = Decision::because(Action::Update, ObjectFinding::Continued);
-    if let Some(template) = fields.get("template") {
+    if fields.contains_key("template") {
         // The controller of a DaemonSet creates at most 250 pods at a time.
         let has_all_pods =
             live.number("status.currentNumberScheduled") >= live.number("status.desiredNumberScheduled");
@@ -168,8 +171,9 @@ pub(super) fn resume<'a>(view: &View<'_>, item: &Item, live: &Value) -> Option<D
             decision.wait = Some(Wait::FirstRevision.into());
             return Some(decision);
         }
-        if !contains(&live["spec"]["template"], template) && !view.has_saved_template(item, live) {
-            return Some(Decision::failed(Failure::TemplateChanged(item.key.clone())));
+        // A template that the user has applied meanwhile stays, and the review names it.
+        if live.number("metadata.generation") > 1 && !view.has_saved_template(item, live) {
+            fields.remove("template");
         }
     }
     if was_upgraded(view, item, live) {

@@ -96,7 +96,7 @@ pub(crate) struct Live {
     /// What the driver reports for each snapshot that was not ready at the last read of the storage.
     pub(crate) snapshot_errors: BTreeMap<Key, String>,
     /// The objects whose write the server has refused for good.
-    pub(crate) refused: BTreeSet<Key>,
+    pub(crate) refused: BTreeMap<Key, RequestError>,
     /// The objects that this run has created.
     pub(crate) created: BTreeSet<Key>,
     pub(crate) status_writes: BTreeMap<Key, StatusWrite>,
@@ -120,7 +120,7 @@ impl Live {
             late_retains: BTreeMap::new(),
             lost_disks: BTreeMap::new(),
             snapshot_errors: BTreeMap::new(),
-            refused: BTreeSet::new(),
+            refused: BTreeMap::new(),
             created: BTreeSet::new(),
             status_writes: BTreeMap::new(),
             resources: ByKind::new(),

@@ -14,6 +14,8 @@ pub(crate) enum Skip {
     Record,
     /// A ReplicaSet or ControllerRevision that only the history of its controller needs.
     EarlierRevision,
+    /// The same, and the server has refused to read or to create it.
+    HistoryRefused(RequestError),
     /// `is_chosen` says whether the user has selected it all the same.
     MadeByController {
         is_chosen: bool,

@@ -126,16 +126,18 @@ impl<'a> View<'a> {
                 Some(Skip::EarlierRevision) => true,
                 _ => false,
             };
+            if !is_wanted || !self.gets_revisions(workload) {
+                continue;
+            }
             let has_pods = matches!(rollout, Some(Rollout::ByReplicaSets)) && object["spec"]["replicas"] != 0;
             // A workload does without history that the server refuses, or that its controller prunes.
-            let is_given_up = match self.live.get(key) {
-                Seen::Unknown(error) => !error.is_temporary(),
-                Seen::Absent if self.live.created.contains(key) => true,
-                Seen::Absent | Seen::Present(_) | Seen::Unserved => self.live.refused.contains(key),
+            self.skips[revision] = match self.live.get(key) {
+                _ if has_pods => None,
+                Seen::Absent if self.live.created.contains(key) => continue,
+                Seen::Absent => self.live.refused.get(key).cloned().map(Skip::HistoryRefused),
+                Seen::Unknown(error) if !error.is_temporary() => Some(Skip::HistoryRefused(error.clone())),
+                Seen::Present(_) | Seen::Unknown(_) | Seen::Unserved => None,
             };
-            if is_wanted && (has_pods || !is_given_up) && self.gets_revisions(workload) {
-                self.skips[revision] = None;
-            }
         }
     }
 

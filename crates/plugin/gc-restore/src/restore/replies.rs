@@ -99,8 +99,8 @@ impl Restore {
                     Some(ObjectFinding::ManagersRefused { error, expects_apply }.into());
             }
             _ => {
-                history.failure = Some(Failure::Refused(error).into());
-                self.live.refused.insert(key);
+                history.failure = Some(Failure::Refused(error.clone()).into());
+                self.live.refused.insert(key, error);
             }
         }
     }

@@ -9,7 +9,7 @@ use gc_api::json::Json;
 use gc_undo::has_never_started;
 use serde_json::Value;
 
-use crate::key::{DAEMON_SET, DEPLOYMENT, Key, POD, REVISION, STATEFUL_SET, is_made_by};
+use crate::key::{DAEMON_SET, DEPLOYMENT, Key, POD, REPLICA_SET, REVISION, STATEFUL_SET, is_made_by};
 use crate::object::remove;
 use crate::saved::archive::{Archive, Item};
 use crate::saved::claims::has_claims;
@@ -39,7 +39,7 @@ pub(crate) struct Rollouts {
     rollouts: BTreeMap<usize, Rollout>,
 }
 
-/// A workload, and the saved objects that it controls.
+/// A workload, with its saved revisions and pods. The pods of a Deployment are those of its ReplicaSets.
 struct Workload<'a> {
     item: &'a Item,
     revisions: Vec<&'a Item>,
@@ -53,12 +53,13 @@ impl Rollouts {
         let mut revisions: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         let mut pods: BTreeMap<usize, Vec<&Item>> = BTreeMap::new();
         for (index, item) in archive.items.iter().enumerate() {
-            let Some(workload) = saved_workload(archive, item) else { continue };
+            let Some(controller) = saved_controller(archive, item) else { continue };
             if item.key.kind() == POD {
-                pods.entry(workload).or_default().push(item);
+                let deployment = saved_controller(archive, &archive.items[controller]);
+                pods.entry(deployment.unwrap_or(controller)).or_default().push(item);
             } else {
-                workloads.insert(index, workload);
-                revisions.entry(workload).or_default().push(index);
+                workloads.insert(index, controller);
+                revisions.entry(controller).or_default().push(index);
             }
         }
         for indexes in revisions.values_mut() {
@@ -108,11 +109,12 @@ impl Rollouts {
     }
 }
 
-/// The files can have dependents of an earlier workload of the same name, so the UID counts.
-fn saved_workload(archive: &Archive, dependent: &Item) -> Option<usize> {
+/// The saved workload or ReplicaSet that has made an item. The files can have dependents of an earlier workload of the same
+/// name, so the UID counts.
+fn saved_controller(archive: &Archive, dependent: &Item) -> Option<usize> {
     let key = dependent.controller()?;
     let index = archive.find(key)?;
-    let is_workload = matches!(key.kind(), DEPLOYMENT | STATEFUL_SET | DAEMON_SET)
+    let is_workload = matches!(key.kind(), DEPLOYMENT | REPLICA_SET | STATEFUL_SET | DAEMON_SET)
         && is_made_by(dependent.key.kind(), key.kind());
     (is_workload && dependent.object.controller()?["uid"] == archive.items[index].object.uid())
         .then_some(index)
@@ -137,10 +139,21 @@ fn of_deployment(workload: &Workload<'_>) -> Option<Rollout> {
     // The controller starts the latest revision at once, which would then get a PVC that the old pods have kept from it.
     let has_ready_pod = |set: &&Value| set.number("status.readyReplicas") > 0;
     if workload.has_claims && !latest.iter().any(has_ready_pod) {
-        let working = earlier.into_iter().find(has_ready_pod);
-        return Some(working.map_or(Rollout::Inexact, |set| Rollout::RolledBack(template_of(set))));
+        let is_untouched = latest.iter().all(|set| has_started_no_pod(set, &workload.pods));
+        return Some(match earlier.into_iter().find(has_ready_pod) {
+            Some(working) if is_untouched => Rollout::RolledBack(template_of(working)),
+            _ => Rollout::Inexact,
+        });
     }
     Some(Rollout::ByReplicaSets)
+}
+
+/// Whether the files have all pods of a ReplicaSet, and none of them has started.
+fn has_started_no_pod(set: &Value, pods: &[&Item]) -> bool {
+    let is_own = |pod: &&Value| pod.controller().is_some_and(|owner| owner["uid"] == set.uid());
+    let own = Vec::from_iter(pods.iter().map(|pod| &pod.object).filter(is_own));
+    let are_all_saved = usize::try_from(set.number("status.replicas")).is_ok_and(|count| own.len() >= count);
+    are_all_saved && own.into_iter().all(has_never_started)
 }
 
 fn of_stateful_set(workload: &Workload<'_>) -> Option<Rollout> {

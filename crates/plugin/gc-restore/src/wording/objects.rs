@@ -31,7 +31,7 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
         ),
         ObjectFinding::RolledBack => Remark::warning(
             Reason::RolledBack,
-            "was in a rollout in which no new pod became ready, so it has its earlier template, as after kubectl \
+            "had no ready pod with its latest template, so it has its earlier template, as after kubectl \
              rollout undo; to try the rollout again, apply your manifest",
         ),
         ObjectFinding::RolloutResumed => Remark::warning(

@@ -18,9 +18,12 @@ pub(super) fn skip(skip: &Skip, options: &Options) -> Remark {
         Skip::Record => Remark::note(Reason::Record, "only a record of the past"),
         Skip::EarlierRevision => Remark::note(
             Reason::History,
-            "an earlier revision for kubectl rollout undo; it comes back if you may create it, and only with its \
-             workload or with --include-controlled",
+            "an earlier revision for kubectl rollout undo; it comes back only with its workload, or with \
+             --include-controlled",
         ),
+        Skip::HistoryRefused(error) => {
+            Remark::note(Reason::History, format!("is missing for kubectl rollout undo: {}", error.message))
+        }
         Skip::MadeByController { is_chosen } => {
             let advice = if *is_chosen { "; to restore them, add --include-controlled" } else { "" };
             Remark::note(Reason::Recreated, format!("a controller makes new ones{advice}"))

@@ -6,7 +6,6 @@ use super::reason::Reason;
 use super::remark::Remark;
 use crate::decide::findings::{AdministratorsPart, Failure, Wait};
 use crate::options::Options;
-use crate::saved::postponed::POSTPONED;
 
 const DELETION: &str = "waits until the old object of this name is deleted";
 
@@ -77,18 +76,9 @@ pub(super) fn failure(failure: &Failure, options: &Options) -> Remark {
             Remark::warning(
                 Reason::RevisionsMissing,
                 "held back, because it has PVCs and may have run an earlier revision, which is unknown or cannot be \
-                 brought back; to start all pods on the latest revision, which may upgrade their data for good",
+                 brought back; to create it with only the latest revision, which may upgrade its data for good",
             )
             .with_command(command.namespace(&workload.namespace), options)
-        }
-        Failure::TemplateChanged(workload) => {
-            let command = Command::kubectl("annotate").object(&workload.reference());
-            let message = format!(
-                "has got another template since a restore began its rollout; apply what you want of the saved fields in \
-                 its annotation {POSTPONED}, and then run"
-            );
-            Remark::warning(Reason::Conflict, message)
-                .with_command(command.word(&format!("{POSTPONED}-")), options)
         }
         Failure::UnknownKind { kind, version, has_other_version } => {
             let advice = if *has_other_version { "convert the file" } else { "install its definition" };
