@@ -8,12 +8,14 @@ use ureq::http::{HeaderName, HeaderValue};
 
 use crate::Error;
 use crate::limits::gate::Gate;
+use crate::limits::handshakes::Limited;
 use crate::limits::options::Options;
 use crate::login::auth::Auth;
 use crate::login::config::Config;
 use crate::login::credential::Credential;
 use crate::settings::error::{ConfigError, Location};
 use crate::tls::certificates;
+use crate::tls::connection_budget::ConnectionBudget;
 use crate::tls::connector::{self, CachingResolver, PLAINTEXT_BYTES, TlsConnector};
 use crate::tls::pem::Material;
 
@@ -110,6 +112,8 @@ pub(crate) struct Session {
     options: Options,
     /// The DNS cache outlives the connection pools, because DNS may be down when they are rebuilt.
     pub(crate) resolver: CachingResolver,
+    /// It outlives the connection pools too, because all connections are opened again after they are replaced.
+    budget: Arc<ConnectionBudget>,
     state: Mutex<State>,
 }
 
@@ -139,7 +143,9 @@ impl Session {
         let credential = config.auth.read()?;
         let headers = headers(config, &credential)?;
         let resolver = CachingResolver::default();
-        let agents = Arc::new(build_agents(config, options, &resolver, &material, &headers)?);
+        let limited = if config.is_command { Limited::OnlyHedges } else { Limited::All };
+        let budget = Arc::new(ConnectionBudget::new(config.server(), limited));
+        let agents = Arc::new(build_agents(config, options, &resolver, &budget, &material, &headers)?);
         let state = State {
             current: Snapshot { agents, headers, generation: 0 },
             material,
@@ -149,7 +155,13 @@ impl Session {
             failure: None,
             retired: Vec::new(),
         };
-        Ok(Session { config: config.clone(), options: options.clone(), resolver, state: Mutex::new(state) })
+        Ok(Session {
+            config: config.clone(),
+            options: options.clone(),
+            resolver,
+            budget,
+            state: Mutex::new(state),
+        })
     }
 
     /// Returns the connections and headers for the next request, after renewing them if necessary.
@@ -270,7 +282,7 @@ impl Session {
     }
 
     fn build_agents(&self, material: &Material, headers: &Headers) -> Result<Agents, ConfigError> {
-        build_agents(&self.config, &self.options, &self.resolver, material, headers)
+        build_agents(&self.config, &self.options, &self.resolver, &self.budget, material, headers)
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -307,6 +319,7 @@ fn build_agents(
     config: &Config,
     options: &Options,
     resolver: &CachingResolver,
+    budget: &Arc<ConnectionBudget>,
     material: &Material,
     headers: &Headers,
 ) -> Result<Agents, ConfigError> {
@@ -317,6 +330,7 @@ fn build_agents(
         config: certificates::client_config(&config.tls, material, proxy.as_ref())?,
         server_host: config.server_host.clone(),
         server_name: config.tls.server_name.clone(),
+        budget: Arc::clone(budget),
         is_watch: false,
         output_bytes,
     };

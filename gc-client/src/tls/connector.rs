@@ -17,6 +17,7 @@ use ureq::unversioned::transport::{
 };
 
 use crate::tls::certificates::{SUPPORTED_KEYS, UnsupportedKey, explain_validity};
+use crate::tls::connection_budget::ConnectionBudget;
 use crate::tls::hedge::HedgedConnector;
 use crate::tls::keep_alive::KeepAlive;
 
@@ -34,13 +35,13 @@ pub(crate) fn agent(
 
 /// Opens connections through the proxy, if there is one, and wraps them in TLS.
 pub(crate) fn chain(connector: TlsConnector, resolver: CachingResolver) -> impl Connector {
-    let server_host = connector.server_host.clone();
+    let budget = Arc::clone(&connector.budget);
     let chain =
         ().chain(SocksConnector::default())
             .chain(ConnectProxyConnector::default())
             .chain(TcpConnector::default())
             .chain(connector);
-    HedgedConnector { connector: Arc::new(chain), resolver, server_host }
+    HedgedConnector { connector: Arc::new(chain), resolver, budget }
 }
 
 /// How long resolved addresses are cached before they are refreshed. This is long enough to avoid a DNS lookup per
@@ -119,6 +120,8 @@ pub(crate) struct TlsConnector {
     pub(crate) server_host: String,
     /// The kubeconfig's `tls-server-name`, which is sent as SNI and must be in the certificate.
     pub(crate) server_name: Option<ServerName<'static>>,
+    /// Shared by all connection pools of the client.
+    pub(crate) budget: Arc<ConnectionBudget>,
     /// Whether the connections carry watches or pings, which are numerous and idle most of the time.
     pub(crate) is_watch: bool,
     /// The size of the buffer for requests, which must hold the longest header.

@@ -2,9 +2,9 @@
 //!
 //! A TCP balancer can keep choosing an API server that is frozen. The connection then opens, but its handshake never
 //! ends. A short timeout would lock the client out of a server that is only slow. So the first attempt keeps its whole
-//! timeout, and short further attempts, the *hedges*, run beside it.
+//! timeout, and short further attempts, the *hedges*, run beside it. All attempts need the [`ConnectionBudget`].
 
-use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -12,25 +12,20 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, bounded};
 use ureq::unversioned::resolver::Resolver;
 use ureq::unversioned::transport::{ConnectionDetails, Connector, NextTimeout, ShutdownHandle};
 
-use crate::limits::semaphore::{Limiter, Permit};
+use crate::limits::handshakes::LATE_AFTER;
+use crate::tls::connection_budget::{ConnectionBudget, HandshakePermit};
 
-/// The time after which a handshake is late, and the timeout of a hedge. A handshake takes two round trips.
-const LATE_AFTER: Duration = Duration::from_secs(1);
-/// The limit for concurrent hedges. It bounds their load on a server that is slow, and their file descriptors.
-const HEDGES_MAX: usize = 8;
+/// How often a late attempt asks the budget for a hedge.
+const HEDGE_INTERVAL: Duration = Duration::from_millis(50);
 /// The stack size of the first attempt's thread. A TLS handshake needs less than a twentieth of it.
 const STACK_BYTES: usize = 1 << 20;
-
-/// Shared by all clients, like the file descriptors.
-static HEDGES: LazyLock<Limiter> = LazyLock::new(|| bounded(HEDGES_MAX));
 
 /// Runs `connector` once or several times for each connection to the API server.
 #[derive(Debug)]
 pub(super) struct HedgedConnector<C, R> {
     pub(super) connector: Arc<C>,
     pub(super) resolver: R,
-    /// A connection to a proxy is part of an attempt, and is not hedged again.
-    pub(super) server_host: String,
+    pub(super) budget: Arc<ConnectionBudget>,
 }
 
 /// An attempt that runs on its own thread.
@@ -43,22 +38,24 @@ impl<C: Connector, R: Resolver + Clone> Connector for HedgedConnector<C, R> {
     type Out = C::Out;
 
     fn connect(&self, details: &ConnectionDetails, _: Option<()>) -> Result<Option<C::Out>, ureq::Error> {
-        if !details.needs_tls() || details.uri.host() != Some(&self.server_host) {
+        // A connection to a proxy is part of an attempt, which has its permit already.
+        if !details.needs_tls() || !self.budget.covers(details.uri) {
             return self.connector.connect(details, None);
         }
-        let mut next_hedge_at = Instant::now() + LATE_AFTER;
-        let Some(first) = self.start_first(details) else { return self.connector.connect(details, None) };
-        loop {
-            match first.result.recv_deadline(next_hedge_at) {
-                Ok(result) => return result,
-                Err(RecvTimeoutError::Disconnected) => return Err(ureq::Error::ConnectionFailed),
-                Err(RecvTimeoutError::Timeout) => next_hedge_at = Instant::now() + LATE_AFTER,
-            }
-            if let Some(connection) = self.hedge(details) {
-                first.abort();
-                return Ok(Some(connection));
-            }
+        // The wait counts against the timeout, so that a write is sent no later after its decision. The handshake keeps
+        // half of the time, because the server also works on one that is abandoned.
+        let asked_at = Instant::now();
+        let timeout = *details.timeout.after;
+        let permit = self.budget.wait(timeout / 2).ok_or(ureq::Error::Timeout(details.timeout.reason))?;
+        let details = with_timeout(details, timeout.saturating_sub(asked_at.elapsed()));
+        let result = match self.start_first(&details) {
+            Some(first) => self.race(first, &details, &permit),
+            None => self.connector.connect(&details, None),
+        };
+        if result.is_ok() {
+            permit.connected();
         }
+        result
     }
 }
 
@@ -101,20 +98,46 @@ impl<C: Connector, R: Resolver + Clone> HedgedConnector<C, R> {
         Some(first)
     }
 
-    /// Makes one short attempt, unless too many are running. Its error is dropped: the first attempt decides.
-    fn hedge(&self, details: &ConnectionDetails) -> Option<C::Out> {
-        HEDGES.0.try_send(()).ok()?;
-        let _permit = Permit(&HEDGES);
-        let details = ConnectionDetails {
-            addrs: details.addrs.clone(),
-            now: (details.current_time)(),
-            timeout: NextTimeout { after: LATE_AFTER.into(), ..details.timeout },
-            current_time: Arc::clone(&details.current_time),
-            run_connector: Arc::clone(&details.run_connector),
-            register_shutdown: Arc::clone(&details.register_shutdown),
-            ..*details
-        };
-        self.connector.connect(&details, None).ok()?
+    /// Waits for the first attempt, and hedges it once it is late.
+    fn race(
+        &self,
+        first: FirstAttempt<C::Out>,
+        details: &ConnectionDetails,
+        permit: &HandshakePermit<'_>,
+    ) -> Result<Option<C::Out>, ureq::Error> {
+        let mut patience = LATE_AFTER;
+        loop {
+            match first.result.recv_timeout(patience) {
+                Ok(result) => return result,
+                Err(RecvTimeoutError::Disconnected) => return Err(ureq::Error::ConnectionFailed),
+                Err(RecvTimeoutError::Timeout) => patience = HEDGE_INTERVAL,
+            }
+            if let Some(connection) = self.hedge(details, permit) {
+                first.abort();
+                return Ok(Some(connection));
+            }
+        }
+    }
+
+    /// Makes one short attempt, if the budget allows it. Its error is dropped: the first attempt decides.
+    fn hedge(&self, details: &ConnectionDetails, first: &HandshakePermit<'_>) -> Option<C::Out> {
+        let permit = first.hedge()?;
+        let connection = self.connector.connect(&with_timeout(details, LATE_AFTER), None).ok()??;
+        permit.connected();
+        Some(connection)
+    }
+}
+
+/// The same connection, with a timeout that begins now.
+fn with_timeout<'a>(details: &ConnectionDetails<'a>, timeout: Duration) -> ConnectionDetails<'a> {
+    ConnectionDetails {
+        addrs: details.addrs.clone(),
+        now: (details.current_time)(),
+        timeout: NextTimeout { after: timeout.into(), ..details.timeout },
+        current_time: Arc::clone(&details.current_time),
+        run_connector: Arc::clone(&details.run_connector),
+        register_shutdown: Arc::clone(&details.register_shutdown),
+        ..*details
     }
 }
 

@@ -1,7 +1,7 @@
 //! One of the two servers, with its collector.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -78,11 +78,17 @@ impl Side {
         self.rig.api()
     }
 
-    /// Replaces the collector by one that reaches the server through the returned proxy.
-    pub fn restart_behind_proxy(&mut self) -> Result<Proxy> {
+    /// Returns a proxy for the server, and a collector's kubeconfig that leads through it.
+    pub fn start_proxy(&self) -> Result<(Proxy, PathBuf)> {
         let proxy = Proxy::start(self.rig.address(), 0)?;
         let kubeconfig = self.rig.dir().join("proxied.kubeconfig");
         kubeconfig::redirect(&self.rig.daemon_kubeconfig(), &kubeconfig, proxy.address)?;
+        Ok((proxy, kubeconfig))
+    }
+
+    /// Replaces the collector by one that reaches the server through the returned proxy.
+    pub fn restart_behind_proxy(&mut self) -> Result<Proxy> {
+        let (proxy, kubeconfig) = self.start_proxy()?;
         self.supervisor.kill();
         self.supervisor.launcher.kubeconfig = kubeconfig;
         // As in an installation. Deletions with Orphan then use the orphan record.
@@ -93,18 +99,41 @@ impl Side {
 
     /// Starts kube-controller-manager, beside any collector that runs already.
     pub fn start_reference(&self, flags: &[&str]) -> Result<Collector> {
-        self.start_another(Program::Reference(self.rig.reference()), "reference", flags)
+        self.start_another(
+            Program::Reference(self.rig.reference()),
+            "reference",
+            self.rig.daemon_kubeconfig(),
+            flags,
+        )
     }
 
     /// The same for gc-daemon, with the orphan record.
     pub fn start_daemon(&self, daemon: &Path) -> Result<Collector> {
-        self.start_another(Program::Daemon(daemon.into()), "daemon", &["--leader-elect"])
+        self.start_collector(Some(daemon), self.rig.daemon_kubeconfig())
     }
 
-    fn start_another(&self, program: Program, name: &str, flags: &[&str]) -> Result<Collector> {
+    /// Starts `daemon`, or else the reference, with another kubeconfig.
+    pub fn start_collector(&self, daemon: Option<&Path>, kubeconfig: PathBuf) -> Result<Collector> {
+        match daemon {
+            Some(daemon) => {
+                self.start_another(Program::Daemon(daemon.into()), "daemon", kubeconfig, &["--leader-elect"])
+            }
+            None => {
+                self.start_another(Program::Reference(self.rig.reference()), "reference", kubeconfig, &[])
+            }
+        }
+    }
+
+    fn start_another(
+        &self,
+        program: Program,
+        name: &str,
+        kubeconfig: PathBuf,
+        flags: &[&str],
+    ) -> Result<Collector> {
         let dir = self.rig.dir().join(name);
         std::fs::create_dir_all(&dir).doing(|| format!("cannot create {}", dir.display()))?;
-        let mut launcher = Launcher::new(program, self.rig.daemon_kubeconfig(), &dir);
+        let mut launcher = Launcher::new(program, kubeconfig, &dir);
         launcher.settings.add_flags(flags);
         launcher.start()
     }

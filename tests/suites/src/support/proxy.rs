@@ -39,6 +39,8 @@ pub enum Mode {
     ForgetIdle(Duration),
     /// Forwards nothing on a third of the new connections, which are chosen at random. They stay open.
     FrozenThird,
+    /// Serves new connections one after the other, and needs this time for each, even if its client has given up.
+    SlowHandshakes(Duration),
 }
 
 /// A running proxy. Dropping it closes all connections.
@@ -58,6 +60,8 @@ struct State {
     mode: Mode,
     random: Random,
     connections: Vec<Arc<Connection>>,
+    /// In the mode `SlowHandshakes`, when the last new connection is served.
+    busy_until: Instant,
 }
 
 /// A connection from gc-daemon, and the corresponding connection to the server.
@@ -77,7 +81,12 @@ struct Connection {
 impl Proxy {
     /// Starts a proxy on a free port of the loopback interface. It forwards everything at first.
     pub fn start(upstream: SocketAddr, seed: u64) -> Result<Proxy> {
-        let state = State { mode: Mode::Pass, random: Random::new(seed), connections: Vec::new() };
+        let state = State {
+            mode: Mode::Pass,
+            random: Random::new(seed),
+            connections: Vec::new(),
+            busy_until: Instant::now(),
+        };
         let shared = Arc::new(Shared { upstream, state: Mutex::new(state), accepted: AtomicU64::new(0) });
         let serving = Arc::clone(&shared);
         let server = net::Server::start("proxy", move |client| serving.serve(client))?;
@@ -137,6 +146,7 @@ impl Shared {
         if lock(&self.state).mode == Mode::Cut {
             return Ok(());
         }
+        self.wait_for_handshake();
         let server = TcpStream::connect(self.upstream)?;
         for stream in [&client, &server] {
             stream.set_read_timeout(Some(TICK))?;
@@ -162,6 +172,15 @@ impl Shared {
             result
         };
         net::relay([&connection.client, &connection.server], || forward(false), || forward(true))
+    }
+
+    fn wait_for_handshake(&self) {
+        let mut state = lock(&self.state);
+        let Mode::SlowHandshakes(time) = state.mode else { return };
+        state.busy_until = state.busy_until.max(Instant::now()) + time;
+        let wait = state.busy_until.saturating_duration_since(Instant::now());
+        drop(state);
+        thread::sleep(wait);
     }
 
     /// Copies bytes in one direction, and applies the current mode. Returns when the connection must be closed.
@@ -218,9 +237,13 @@ impl Connection {
                 let magnitude = 6 + random.number_below(12);
                 random.number_below(1 << magnitude)
             }
-            Mode::Pass | Mode::Far(_) | Mode::Cut | Mode::Stall | Mode::ForgetIdle(_) | Mode::FrozenThird => {
-                UNLIMITED
-            }
+            Mode::Pass
+            | Mode::Far(_)
+            | Mode::Cut
+            | Mode::Stall
+            | Mode::ForgetIdle(_)
+            | Mode::FrozenThird
+            | Mode::SlowHandshakes(_) => UNLIMITED,
         };
         self.left.store(left, Ordering::Relaxed);
         if mode == Mode::Cut {

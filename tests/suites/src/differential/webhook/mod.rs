@@ -1,9 +1,10 @@
 //! Compares deletions while each write to a pod waits for a webhook with `failurePolicy: Ignore`: their time, and the
 //! number of pods that an operator creates as replacements. Then compares deletions whose writes fail, or
-//! get a 429.
+//! get a 429, and the load of new connections on a busy server.
 
 mod cases;
 mod failures;
+mod handshakes;
 mod outages;
 mod overload;
 mod play;
@@ -84,6 +85,14 @@ pub fn run(pair: &mut Pair, filter: &str, tally: &mut Tally) -> Result<()> {
         tally.add(has_passed);
         let verdict = if has_passed { "ok" } else { "FAILED" };
         println!("{verdict} {}: {ours:.1?}, with the reference {reference:.1?}", overload.description);
+    }
+    if handshakes::DESCRIPTION.contains(filter) {
+        let (reference, ours) = pair
+            .both(|side| handshakes::play(side, (side.name == side_of_daemon).then_some(daemon.as_path())))?;
+        let has_passed = ours.longest_wait <= handshakes::WAIT_MAX;
+        tally.add(has_passed);
+        let verdict = if has_passed { "ok" } else { "FAILED" };
+        println!("{verdict} {}: {ours}; with the reference {reference}", handshakes::DESCRIPTION);
     }
     Ok(())
 }
