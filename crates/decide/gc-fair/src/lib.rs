@@ -2,6 +2,7 @@
 #![doc = include_str!("../README.md")]
 
 mod breaker;
+mod ending;
 mod failed_writes;
 mod limits;
 pub mod memory;
@@ -12,6 +13,7 @@ mod slots;
 mod write_places;
 
 pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
+pub use ending::{Ending, Failure};
 pub use failed_writes::{BACK_OFF_MAX, BACK_OFF_MIN, FailedWrites, WriteGroup};
 pub use limits::Class;
 pub use searches::{Search, SearchSchedule, SearchStatus};

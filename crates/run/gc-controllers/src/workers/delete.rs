@@ -6,13 +6,12 @@ use gc_api::{Outcome, Reply, Request, Step};
 use gc_client::RateToken;
 use gc_core::DeleteAttempt;
 use gc_core::recording::{AttemptId, AttemptStep};
-use gc_fair::Class;
+use gc_fair::{Class, Ending, WriteGroup};
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;
 use log::warn;
 
 use super::advice;
-use super::notes::Notes;
 use super::owner_reads::{Next, OwnerReads};
 use super::shared::{Shared, is_conflict, parts_to_read};
 use crate::not_sent::NotSent;
@@ -28,12 +27,19 @@ const DELETE_CONFLICTS_MIN: usize = 5;
 /// retry is cheap, because it uses the cached proofs of absence.
 const LONG_CONFLICTS_MAX: usize = 1;
 
+/// The last write that an attempt has sent.
+struct SentWrite {
+    group: WriteGroup,
+    /// Set if it has got a 429.
+    retry_after: Option<Duration>,
+}
+
 /// Runs one attempt. Returns `None` if the program stops first.
-pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> {
+pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Ending> {
     // An instance that is elected leader again can still have items queued from its last term. Postpone them until the
     // event loop has loaded the cascades that the previous leader held (R5g).
     if !shared.context.leadership.inherited_cascades().is_empty() {
-        return Some(Outcome::RetryAfter(INHERIT_DELAY, "the held cascades are not known yet".into()));
+        return Some(Ending::Postponed(INHERIT_DELAY, "the held cascades are not known yet".into()));
     }
     shared.wait_for_record();
     let mut turn = None;
@@ -45,45 +51,44 @@ pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid, notes: &mut Notes) -
         match shared.step(recorded, None, |state, now, reply| trial.step(state, now, reply)) {
             Step::Done(outcome) => {
                 report_back_off(shared, &trial);
-                return Some(outcome);
+                return Some(Ending::new(outcome, None));
             }
             Step::Call(request) if !shared.context.reaches_server(&request) => {}
             Step::Call(_) => turn = Some(shared.context.client.wait_for_turn().ok()?),
         }
     }
-    let outcome = run_delete(shared, uid, turn, notes)?;
-    Some(notes.fail_after_429(outcome))
+    run_delete(shared, uid, turn)
 }
 
 /// Runs a delete attempt. Its first request spends `turn`.
-fn run_delete(
-    shared: &Shared,
-    uid: &Uid,
-    mut turn: Option<RateToken<'_>>,
-    notes: &mut Notes,
-) -> Option<Outcome> {
-    let (mut attempt, mut owner_reads) = (DeleteAttempt::new(uid.clone()), OwnerReads::new(shared));
+fn run_delete(shared: &Shared, uid: &Uid, mut turn: Option<RateToken<'_>>) -> Option<Ending> {
+    let mut attempt = DeleteAttempt::new(uid.clone());
+    let mut owner_reads = OwnerReads::new(shared);
     let mut recorded = AttemptStep::first(AttemptId::Delete(uid.clone()));
-    let (mut reply, mut conflicts) = (None, 0);
+    let mut reply = None;
+    let mut conflicts = 0;
     let mut rejected_deletes = Vec::new();
-    loop {
+    let mut last_write = None;
+    let outcome = loop {
         let step = shared.step(recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
         recorded = AttemptStep::next(AttemptId::Delete(uid.clone()));
         owner_reads.end_shared_read();
-        notes.polls_owner = attempt.polls_owner();
         let request = match step {
+            Step::Done(Outcome::Retry(reason)) if attempt.polls_owner() => {
+                return Some(Ending::Polled(reason));
+            }
             Step::Done(Outcome::Retry(reason)) => {
-                return Some(Outcome::Retry(report_conflicts(shared, &rejected_deletes).unwrap_or(reason)));
+                break Outcome::Retry(report_conflicts(shared, &rejected_deletes).unwrap_or(reason));
             }
             Step::Done(outcome) => {
                 report_back_off(shared, &attempt);
-                return Some(outcome);
+                break outcome;
             }
             Step::Call(_) if shared.context.is_stopping() => return None,
             Step::Call(request) => request,
         };
         match owner_reads.prepare(&attempt, &request, &mut turn) {
-            Next::End(outcome) => return Some(outcome),
+            Next::End(outcome) => break outcome,
             Next::StepAgain => {}
             Next::Prefetched(sent_at, answer) => {
                 attempt.was_sent_at(sent_at);
@@ -95,26 +100,23 @@ fn run_delete(
                     Request::Read(_) => None,
                     write => match shared.write_places.take_or_add_waiting(write.target(), uid) {
                         Some(place) => Some(place),
-                        None => {
-                            notes.lacks_place = true;
-                            return Some(wait_for_place());
-                        }
+                        None => return Some(wait_for_place()),
                     },
                 };
                 let answer = match send(shared, &attempt, &request) {
                     Ok(answer) => answer,
-                    Err(not_sent) => return Some(not_sent.outcome(&request)),
+                    Err(not_sent) => break not_sent.outcome(&request),
                 };
                 if place.is_some() {
                     let target = request.target();
-                    notes.write_group = Some(shared.write_group(&target.resource, &target.namespace));
-                    notes.retry_after = answer.retry_after();
+                    let group = shared.write_group(&target.resource, &target.namespace);
+                    last_write = Some(SentWrite { group, retry_after: answer.retry_after() });
                 }
                 drop(place);
                 report_refusal(shared, &request, &answer);
                 conflicts += usize::from(is_conflict(&answer));
                 if owner_reads.has_slot() && LONG_CONFLICTS_MAX < conflicts {
-                    return Some(Outcome::Retry("it keeps changing while its owners are read".into()));
+                    break Outcome::Retry("it keeps changing while its owners are read".into());
                 }
                 match (&request, &answer) {
                     (Request::Read(_), _) => {}
@@ -124,11 +126,22 @@ fn run_delete(
                 reply = Some(answer);
             }
         }
-    }
+    };
+    Some(ending_of(outcome, last_write))
 }
 
-fn wait_for_place() -> Outcome {
-    Outcome::RetryAfter(PLACE_WAIT_MAX, "it waits until other writes have ended".into())
+/// An attempt that fails after a write counts as a failed write.
+fn ending_of(outcome: Outcome, last_write: Option<SentWrite>) -> Ending {
+    let Some(write) = last_write else { return Ending::new(outcome, None) };
+    let mut ending = Ending::new(outcome, write.retry_after);
+    if let Ending::Failed(failure) = &mut ending {
+        failure.write_group = Some(write.group);
+    }
+    ending
+}
+
+fn wait_for_place() -> Ending {
+    Ending::Blocked(PLACE_WAIT_MAX, "it waits until other writes have ended".into())
 }
 
 /// Returns the reason for the retry, with advice, if an attempt has failed because its object keeps changing (D11).

@@ -7,7 +7,6 @@
 
 mod advice;
 mod delete;
-mod notes;
 mod orphan;
 mod owner_reads;
 mod pool;

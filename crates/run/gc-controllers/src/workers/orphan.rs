@@ -6,13 +6,12 @@ use gc_api::{Outcome, Reply, Request};
 use gc_client::wire::Parts;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{FoundDependents, OrphanAttempt, OrphanStep, Reason, State};
-use gc_fair::Class;
+use gc_fair::{Class, Ending, Failure};
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;
 
 use super::advice::with_account_advice;
-use super::notes::Notes;
-use super::release::{Released, release_all};
+use super::release::release_all;
 use super::shared::Shared;
 use crate::not_sent::NotSent;
 use crate::searches::Owner;
@@ -24,46 +23,48 @@ const SEARCH_DELAY: Duration = Duration::from_secs(1);
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// Runs or resumes one attempt. Returns `None` if the program stops first.
-pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> {
-    let outcome = run_orphan(shared, uid, notes)?;
-    let outcome = notes.fail_after_429(outcome);
-    if let Outcome::RetryAfter(..) = outcome {
+pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Ending> {
+    // Without a slot, the result of a search stays where it is until the next try.
+    let mut ending = match shared.take_slot(Class::Orphaning, uid) {
+        Ok(_slot) => run_orphan(shared, uid)?,
+        Err(delay) => Ending::Blocked(delay, "other owners of its namespace go first".into()),
+    };
+    match &mut ending {
         // The owner may wait until it is in the orphan record.
-        shared.record_signals.wake();
+        Ending::Postponed(..) | Ending::Blocked(..) => shared.record_signals.wake(),
+        Ending::Failed(failure) => count_as_failed_write(shared, uid, failure),
+        Ending::Finished(_) | Ending::Polled(_) => {}
     }
-    let Outcome::Retry(reason) = &outcome else { return Some(outcome) };
-    // `FailedWrites` keeps only objects in the graph. After a sweep, the owner may have left it, and has the queue's back-off.
-    let owner = shared.state().graph().get(uid).map(Node::coordinate);
-    notes.write_group = owner.as_ref().map(|it| shared.write_group(&it.kind, &it.namespace));
-    // Retries are rate-limited, and so are these events.
-    if FAILURES_MIN <= shared.to_orphan.num_requeues(uid) + 1
-        && let Some(owner) = owner
-    {
-        shared.context.recorder.orphaning_fails(owner, &with_account_advice(reason));
-    }
-    Some(outcome)
+    Some(ending)
 }
 
-fn run_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> {
-    // Without a slot, the result of a search stays where it is until the next try.
-    let _slot = match shared.take_slot(Class::Orphaning, uid) {
-        Ok(slot) => slot,
-        Err(delay) => {
-            notes.lacks_place = true;
-            return Some(Outcome::RetryAfter(delay, "other owners of its namespace go first".into()));
-        }
-    };
+/// Each failed attempt of an owner in the graph counts as a failed write. After a sweep, the owner may have left the graph.
+fn count_as_failed_write(shared: &Shared, uid: &Uid, failure: &mut Failure) {
+    let state = shared.state();
+    let Some(owner) = state.graph().get(uid).map(Node::coordinate) else { return };
+    failure.back_off_max = state.back_off_limit(uid).unwrap_or(failure.back_off_max);
+    drop(state);
+    failure.write_group = Some(shared.write_group(&owner.kind, &owner.namespace));
+    // Retries are rate-limited, and so are these events.
+    if FAILURES_MIN <= shared.to_orphan.num_requeues(uid) + 1 {
+        shared.context.recorder.orphaning_fails(owner, &with_account_advice(&failure.reason));
+    }
+}
+
+fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Ending> {
     let id = || AttemptId::Orphan(uid.clone());
     let (mut attempt, mut recorded) = match shared.searches.take(uid) {
         Owner::New => (OrphanAttempt::new(uid.clone()), AttemptStep::first(id())),
-        Owner::Waits => return Some(wait_for_search()),
+        Owner::Waits => return Some(Ending::new(wait_for_search(), None)),
         Owner::Searched(attempt) => {
             let found = shared.context.recording.as_ref().and(attempt.found()).cloned();
             (*attempt, AttemptStep { found, ..AttemptStep::next(id()) })
         }
     };
-    let (mut reply, mut is_replayable) = (None, true);
-    loop {
+    let mut reply = None;
+    let mut is_replayable = true;
+    let mut retry_after = None;
+    let outcome = loop {
         // A recording does not have the outcome of a release that was put off, so a replay would end this attempt
         // differently. Leave out that last step, which changes no state.
         let is_recorded = |step: &OrphanStep| is_replayable || !matches!(step, OrphanStep::Done(_));
@@ -71,14 +72,14 @@ fn run_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> 
         let step = shared.step_and_record_if(is_recorded, recorded, reply.take(), step);
         recorded = AttemptStep::next(id());
         match step {
-            OrphanStep::Done(outcome) => return Some(with_back_off(&attempt, outcome)),
+            OrphanStep::Done(outcome) => break with_back_off(&attempt, outcome),
             _ if shared.context.is_stopping() => return None,
             OrphanStep::Call(request) => match send_for_owner(shared, uid, &request) {
                 Ok(answer) => {
-                    notes.retry_after = answer.retry_after();
+                    retry_after = answer.retry_after();
                     reply = Some(answer);
                 }
-                Err(not_sent) => return Some(with_back_off(&attempt, not_sent.outcome(&request))),
+                Err(not_sent) => break with_back_off(&attempt, not_sent.outcome(&request)),
             },
             // A dry run removes no finalizer, so it needs no proof that the watches have missed no dependent.
             OrphanStep::Search(_) if shared.context.is_dry_run() => {
@@ -86,23 +87,22 @@ fn run_orphan(shared: &Shared, uid: &Uid, notes: &mut Notes) -> Option<Outcome> 
                 recorded.found = attempt.found().cloned();
             }
             OrphanStep::Search(search) => {
-                return Some(if shared.searches.wait(search, attempt) {
+                break if shared.searches.wait(search, attempt) {
                     wait_for_search()
                 } else {
                     Outcome::RetryAfter(SEARCH_DELAY, "other owners are searched first".into())
-                });
+                };
             }
             OrphanStep::Release(releases) => {
-                for Released { dependent, outcome, was_put_off, retry_after } in
-                    release_all(shared, uid, &releases)
-                {
-                    is_replayable &= !was_put_off;
-                    notes.retry_after = notes.retry_after.max(retry_after);
-                    attempt.released(&dependent, outcome);
+                for released in release_all(shared, uid, &releases) {
+                    is_replayable &= !released.was_put_off;
+                    retry_after = retry_after.max(released.retry_after);
+                    attempt.released(&released.dependent, released.outcome);
                 }
             }
         }
-    }
+    };
+    Some(Ending::new(outcome, retry_after))
 }
 
 /// With a fixed delay, such as that of a postponed request, an operator would go on replacing late dependents at a fixed rate.

@@ -6,6 +6,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use gc_api::Outcome;
+use gc_fair::{Ending, Failure};
 use gc_graph::Uid;
 use gc_telemetry::failures::FAILURES_MIN;
 use gc_threads::{ThreadError, lock};
@@ -13,7 +14,6 @@ use log::{debug, trace, warn};
 
 use super::advice::with_account_advice;
 use super::delete::attempt_to_delete;
-use super::notes::Notes;
 use super::orphan::attempt_to_orphan;
 use super::queues::{queue_deletes, queue_waiting_write};
 use super::retries;
@@ -103,68 +103,72 @@ fn work(shared: &Shared, job: Job) {
             return item.finish_ok();
         }
         let began_at = Instant::now();
-        let mut notes = Notes::default();
-        let outcome = match job {
+        let ending = match job {
             Job::Delete => {
-                let outcome = attempt_to_delete(shared, &item, &mut notes);
+                let ending = attempt_to_delete(shared, &item);
                 queue_waiting_write(shared);
-                outcome
+                ending
             }
-            Job::Orphan => attempt_to_orphan(shared, &item, &mut notes),
+            Job::Orphan => attempt_to_orphan(shared, &item),
         };
-        if notes.lacks_place {
+        let Some(ending) = ending else { return item.finish_without_retry() };
+        if let Ending::Blocked(..) = ending {
             backlog.add(&item, began_at);
         } else {
             backlog.remove(&item, began_at);
         }
-        let outcome = match outcome {
-            Some(Outcome::Retry(reason)) => Outcome::Retry(with_account_advice(&reason)),
-            Some(outcome) => outcome,
-            None => return item.finish_without_retry(),
-        };
-        if notes.polls_owner {
-            trace!("{}: {outcome}", *item);
-            let attempts = item.num_requeues() + 1;
-            shared.failures.record(&item, attempts, None);
+        let mut attempts = item.num_requeues() + 1;
+        if let Ending::Polled(_) = ending {
             lock(&shared.polls).insert(Uid::clone(&item), attempts);
-            item.retry();
-            return;
+        } else {
+            attempts = attempts.saturating_sub(lock(&shared.polls).get(&*item).copied().unwrap_or_default());
         }
-        let polls = lock(&shared.polls).get(&*item).copied().unwrap_or_default();
-        let attempts = (item.num_requeues() + 1).saturating_sub(polls);
-        log_outcome(&item, &outcome, attempts);
-        match outcome {
-            Outcome::Retry(reason) => {
-                shared.failures.record(&item, attempts, Some(&reason));
-                let Some(group) = notes.write_group else { return item.retry() };
-                let delay = retries::after_failure(shared, job, &item, group);
-                item.retry_without_limit(delay.max(notes.retry_after.unwrap_or_default()));
+        report(shared, &item, &ending, attempts);
+        match ending {
+            Ending::Polled(_) | Ending::Failed(Failure { write_group: None, .. }) => item.retry(),
+            Ending::Failed(Failure { write_group: Some(group), retry_after, back_off_max, .. }) => {
+                let delay = retries::after_failure(shared, job, &item, group, back_off_max);
+                item.retry_without_limit(delay.max(retry_after.unwrap_or_default()));
             }
-            // Do not clear the last error from the status page: the object is only postponed, and may fail again.
-            Outcome::RetryAfter(delay, _) => item.requeue_after(delay),
-            outcome => {
-                shared.failures.record(&item, attempts, None);
+            Ending::Postponed(delay, _) | Ending::Blocked(delay, _) => item.requeue_after(delay),
+            Ending::Finished(outcome) => {
                 lock(&shared.polls).remove(&*item);
                 retries::after_success(shared, job, &item);
                 item.finish_ok();
-                match outcome {
-                    // Sending fails only when the program is stopping, so ignore the error.
-                    Outcome::Found(finding) => _ = shared.findings.send(finding),
-                    Outcome::Enqueue(uids) => queue_deletes(shared, &uids),
-                    _ => {}
-                }
+                pass_on(shared, outcome);
             }
         }
     });
 }
 
-fn log_outcome(uid: &Uid, outcome: &Outcome, attempts: u32) {
-    match outcome {
-        Outcome::Retry(reason) if attempts.is_multiple_of(FAILURES_MIN) => {
-            warn!("{uid} has failed {attempts} times and will be tried again: {reason}");
+/// Writes the log line and the entry of the status page.
+fn report(shared: &Shared, uid: &Uid, ending: &Ending, attempts: u32) {
+    match ending {
+        Ending::Failed(failure) => {
+            let reason = with_account_advice(&failure.reason);
+            if attempts.is_multiple_of(FAILURES_MIN) {
+                warn!("{uid} has failed {attempts} times and will be tried again: {reason}");
+            } else {
+                debug!("{uid}: {}", Outcome::Retry(reason.clone()));
+            }
+            shared.failures.record(uid, attempts, Some(&reason));
         }
-        Outcome::Retry(_) | Outcome::RetryAfter(..) => debug!("{uid}: {outcome}"),
-        _ => trace!("{uid}: {outcome}"),
+        // Do not clear the last error from the status page: the object may fail again.
+        Ending::Postponed(..) | Ending::Blocked(..) => debug!("{uid}: {ending}"),
+        Ending::Finished(_) | Ending::Polled(_) => {
+            trace!("{uid}: {ending}");
+            shared.failures.record(uid, attempts, None);
+        }
+    }
+}
+
+/// Does what a finished attempt has asked for.
+fn pass_on(shared: &Shared, outcome: Outcome) {
+    match outcome {
+        // Sending fails only when the program is stopping, so ignore the error.
+        Outcome::Found(finding) => _ = shared.findings.send(finding),
+        Outcome::Enqueue(uids) => queue_deletes(shared, &uids),
+        _ => {}
     }
 }
 

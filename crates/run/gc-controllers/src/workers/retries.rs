@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use gc_fair::{BACK_OFF_MAX, WriteGroup};
+use gc_fair::WriteGroup;
 use gc_graph::Uid;
 use gc_threads::lock;
 
@@ -12,12 +12,18 @@ use super::queues::queue_deletes;
 use super::shared::{Job, Shared};
 
 /// Returns the delay of the next attempt.
-pub(super) fn after_failure(shared: &Shared, job: Job, object: &Uid, group: WriteGroup) -> Duration {
-    let (failed_writes, limit) = match job {
-        Job::Delete => (&shared.failed_deletes, None),
-        Job::Orphan => (&shared.failed_orphans, shared.state().back_off_limit(object)),
+pub(super) fn after_failure(
+    shared: &Shared,
+    job: Job,
+    object: &Uid,
+    group: WriteGroup,
+    back_off_max: Duration,
+) -> Duration {
+    let failed_writes = match job {
+        Job::Delete => &shared.failed_deletes,
+        Job::Orphan => &shared.failed_orphans,
     };
-    lock(failed_writes).add(object, group, limit.unwrap_or(BACK_OFF_MAX), shared.now())
+    lock(failed_writes).add(object, group, back_off_max, shared.now())
 }
 
 /// If a write of `object` had failed, queues others whose writes may work again too.
