@@ -6,7 +6,7 @@
 //! 2. *In a round.* A round takes the pending searches of all namespaces, and lists each kind once for all of them. Only
 //!    one round runs at a time. Nobody joins it later, because a list counts only if it began after the owner joined.
 //! 3. *Ready*, then *running*. Each search lists the kinds that the round has not ruled out, in its own namespace. These
-//!    lists may be large or may hang, so they need [`Slots`], and delay no other namespace for long (F2).
+//!    lists may be large or may hang, so they need [`Bulkheads`], and delay no other namespace for long (F2).
 
 mod owners;
 #[cfg(test)]
@@ -20,8 +20,8 @@ use std::time::Duration;
 use gc_api::ApiResource;
 use hashbrown::{HashMap, HashSet};
 
+use crate::bulkheads::{Bulkheads, Slot};
 use crate::limits::Class;
-use crate::slots::{Slot, Slots};
 pub use owners::SearchStatus;
 use owners::WaitingOwners;
 
@@ -50,7 +50,7 @@ pub struct SearchSchedule<K, A> {
     ready: VecDeque<Search<K>>,
     /// The slots of the running search of each namespace.
     running: HashMap<String, [Slot; 2]>,
-    slots: Slots<String>,
+    slots: Bulkheads<String>,
     /// The start time of the latest search in each namespace, kept for `REPEATED_WITHIN`. Namespaces without an entry
     /// have priority, so that one tenant's repeated searches cannot starve them (F2).
     recent: HashMap<String, Duration>,
@@ -78,7 +78,7 @@ impl<K: Clone + Eq + Hash, A> Default for SearchSchedule<K, A> {
             ready: VecDeque::new(),
             running: HashMap::new(),
             // The limits for searches do not depend on the number of workers.
-            slots: Slots::new(1),
+            slots: Bulkheads::new(1),
             recent: HashMap::new(),
             lists_paced_until: Duration::ZERO,
         }

@@ -3,6 +3,7 @@
 
 mod beside_reference;
 mod breaker;
+mod bulkheads;
 mod failed_writes;
-mod slots;
-mod write_places;
+mod scheduler;
+mod write_bulkhead;

@@ -1,4 +1,4 @@
-//! The objects that wait until other objects have freed a place for their work.
+//! The objects that wait until other objects have freed a slot for their work.
 //!
 //! Their queue counts them as delayed, like failed ones. With kube-controller-manager they would wait for a worker, so
 //! the metrics of the queue include them (R2).
@@ -22,12 +22,12 @@ struct Waits {
 }
 
 impl Backlog {
-    /// Notes that an attempt has found no place. An earlier wait of the object goes on.
+    /// Notes that an attempt has found no slot. An earlier wait of the object goes on.
     pub(crate) fn add(&self, object: &Uid, now: Instant) {
         lock(&self.0).began_at.entry(object.clone()).or_insert(now);
     }
 
-    /// Ends the object's wait, if it has one. `now` is the start of the attempt that no longer lacked a place.
+    /// Ends the object's wait, if it has one. `now` is the start of the attempt that no longer lacked a slot.
     pub(crate) fn remove(&self, object: &Uid, now: Instant) {
         let mut waits = lock(&self.0);
         if let Some(began_at) = waits.began_at.remove(object) {

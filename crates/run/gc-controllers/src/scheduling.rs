@@ -4,15 +4,14 @@ use gc_queue::Snapshot;
 use gc_telemetry::sources::Scheduler;
 
 use crate::backlog::Backlog;
-use crate::permits::Permits;
+use crate::scheduler::SharedScheduler;
 use crate::searches::WaitingOwners;
 use crate::settings::Settings;
 
 /// Limits the requests and the searches of the garbage collector.
 #[derive(Debug)]
 pub struct Scheduling {
-    /// The circuit breaker for unresponsive resources.
-    pub(crate) permits: Permits,
+    pub(crate) scheduler: SharedScheduler,
     /// Owners that are deleted with the Orphan policy and wait until their dependents have been listed.
     pub(crate) waiting_owners: WaitingOwners,
     pub(crate) delete_backlog: Backlog,
@@ -22,7 +21,7 @@ pub struct Scheduling {
 impl Scheduling {
     pub(crate) fn new(settings: &Settings) -> Scheduling {
         Scheduling {
-            permits: Permits::new(settings.concurrent_gc_syncs),
+            scheduler: SharedScheduler::new(settings.concurrent_gc_syncs),
             waiting_owners: WaitingOwners::default(),
             delete_backlog: Backlog::default(),
             orphan_backlog: Backlog::default(),
@@ -36,7 +35,7 @@ impl Scheduler for Scheduling {
     }
 
     fn unanswering_resources(&self) -> usize {
-        self.permits.broken_len()
+        self.scheduler.lock().broken_resources(self.scheduler.now())
     }
 
     fn count_backlogs(&self, to_delete: &mut Snapshot, to_orphan: &mut Snapshot) {

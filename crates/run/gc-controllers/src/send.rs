@@ -27,8 +27,8 @@ use crate::context::Context;
 use crate::leader_election::Leadership;
 use crate::not_sent::NotSent;
 use crate::pause::Pause;
-use crate::permits::Permits;
 use crate::request_report::report_request;
+use crate::scheduler::SharedScheduler;
 
 /// Creates the writer for [`Context::writer`]. It refuses each write unless this instance is the leader, and checks
 /// this after all waits, directly before it sends the request.
@@ -46,14 +46,14 @@ pub fn leader_writer(client: &Client, leadership: &Arc<Leadership>) -> Writer {
 /// The reason why the request was not sent. The attempt must end, and a later one decides again.
 pub(crate) fn send_unless_paused(
     context: &Context,
-    permits: &Permits,
+    scheduler: &SharedScheduler,
     pause: &Pause,
     request: &Request,
     reason: Reason<'_>,
     parts: Parts<'_>,
 ) -> Result<Reply, NotSent> {
     let is_write = !matches!(request, Request::Read(_));
-    let admitted = admit(context, permits, request)?;
+    let admitted = admit(context, scheduler, request)?;
     // The event loop pauses the workers when it has lost the API server, or when the server's data was restored. That
     // may have happened since the decision.
     if is_write && pause.is_paused() {

@@ -131,7 +131,8 @@ impl Loop<'_> {
         };
         info!("{role}: {why}; {nodes} objects in {resources} resources");
         if self.builder.is_collecting() {
-            self.shared.scheduling.permits.reset();
+            // After a pause, another API server may be answering.
+            self.shared.scheduler().lock().reset_breaker();
             self.health.set_ready();
             self.shared.pause.end();
         }

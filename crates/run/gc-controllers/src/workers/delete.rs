@@ -6,7 +6,7 @@ use gc_api::{Outcome, Reply, Request, Step};
 use gc_client::RateToken;
 use gc_core::DeleteAttempt;
 use gc_core::recording::{AttemptId, AttemptStep};
-use gc_fair::{Class, Ending, WriteGroup};
+use gc_fair::{Class, Ending, Work, WriteGroup};
 use gc_graph::{Node, Uid};
 use gc_telemetry::failures::FAILURES_MIN;
 use log::warn;
@@ -18,8 +18,6 @@ use crate::not_sent::NotSent;
 
 /// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
 const INHERIT_DELAY: Duration = Duration::from_secs(1);
-/// An object without a place for its write is requeued when one is free, or after this time.
-const PLACE_WAIT_MAX: Duration = Duration::from_secs(1_000);
 /// If a failed attempt ends with this many rejected DELETE requests in a row, the object changes faster than a request
 /// can travel. One conflict is normal, and so is a second one with a lagging watch.
 const DELETE_CONFLICTS_MIN: usize = 5;
@@ -96,23 +94,28 @@ fn run_delete(shared: &Shared, uid: &Uid, mut turn: Option<RateToken<'_>>) -> Op
                 reply = Some(answer);
             }
             Next::Send => {
-                let place = match &request {
+                let slot = match &request {
                     Request::Read(_) => None,
-                    write => match shared.write_places.take_or_add_waiting(write.target(), uid) {
-                        Some(place) => Some(place),
-                        None => return Some(wait_for_place()),
+                    write => match shared.scheduler().admit(Work::WriteSlot(write.target(), uid)) {
+                        Ok(slot) => Some(slot),
+                        Err(delay) => {
+                            return Some(Ending::Blocked(
+                                delay,
+                                "it waits until other writes have ended".into(),
+                            ));
+                        }
                     },
                 };
                 let answer = match send(shared, &attempt, &request) {
                     Ok(answer) => answer,
                     Err(not_sent) => break not_sent.outcome(&request),
                 };
-                if place.is_some() {
+                if slot.is_some() {
                     let target = request.target();
                     let group = shared.write_group(&target.resource, &target.namespace);
                     last_write = Some(SentWrite { group, retry_after: answer.retry_after() });
                 }
-                drop(place);
+                drop(slot);
                 report_refusal(shared, &request, &answer);
                 conflicts += usize::from(is_conflict(&answer));
                 if owner_reads.has_slot() && LONG_CONFLICTS_MAX < conflicts {
@@ -138,10 +141,6 @@ fn ending_of(outcome: Outcome, last_write: Option<SentWrite>) -> Ending {
         failure.write_group = Some(write.group);
     }
     ending
-}
-
-fn wait_for_place() -> Ending {
-    Ending::Blocked(PLACE_WAIT_MAX, "it waits until other writes have ended".into())
 }
 
 /// Returns the reason for the retry, with advice, if an attempt has failed because its object keeps changing (D11).

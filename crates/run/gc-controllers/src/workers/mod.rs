@@ -14,11 +14,9 @@ mod queues;
 mod record_signals;
 mod release;
 mod release_threads;
-mod retries;
 mod shared;
 mod shared_reads;
 
 pub(crate) use pool::Workers;
-pub(crate) use queues::{apply_effects, drop_all_items, drop_stale_items};
-pub(crate) use retries::queue_probes;
+pub(crate) use queues::{apply_effects, drop_all_items, drop_stale_items, queue_probes};
 pub(crate) use shared::Shared;

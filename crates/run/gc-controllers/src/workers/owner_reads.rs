@@ -7,14 +7,14 @@ use gc_api::{HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD, Outcome, Reply, Reque
 use gc_client::RateToken;
 use gc_client::wire::Parts;
 use gc_core::DeleteAttempt;
-use gc_fair::Class;
+use gc_fair::{Class, Work};
 use gc_threads::in_parallel;
 use hashbrown::{HashMap, HashSet};
 
 use super::shared::Shared;
 use super::shared_reads::{Reading, SharedRead};
 use crate::not_sent::{NotSent, wait_for_slot};
-use crate::slots::SlotGuard;
+use crate::scheduler::PermitGuard;
 
 /// A long attempt prefetches owners in batches of this size, with [`OWNER_READERS`] threads. A proof of absence is
 /// valid for only a few seconds, so the first proofs would expire if thousands of owners were read one by one.
@@ -42,7 +42,7 @@ pub(super) struct OwnerReads<'s> {
     /// The number of owners that the attempt has read without a slot.
     count: usize,
     /// The attempt needs a slot if it reads many owners, or if its object is huge.
-    slot: Option<SlotGuard<'s>>,
+    slot: Option<PermitGuard<'s>>,
     is_huge: bool,
     prefetched: Prefetched,
     /// The read that other workers may be waiting for.
@@ -120,7 +120,7 @@ impl<'s> OwnerReads<'s> {
                 self.has_waited = true;
                 Some(Ok(Next::StepAgain))
             }
-            SharedRead::Late => Some(Err(self.shared.scheduling.permits.postpone(&owner.resource))),
+            SharedRead::Late => Some(Err(self.shared.scheduler().postpone_behind_read(&owner.resource))),
             SharedRead::Send(reading) => {
                 self.reading = Some(reading);
                 None
@@ -148,8 +148,7 @@ impl<'s> OwnerReads<'s> {
             reads => reads,
         };
         if MANY_OWNERS_THRESHOLD < reads {
-            self.slot =
-                Some(shared.slots.take_or(Class::ManyOwners, Class::ManyOwnersBriefly, shared.flow(uid))?);
+            self.slot = Some(shared.scheduler().admit(Work::ManyOwners(shared.flow(uid)))?);
         }
         Ok(())
     }

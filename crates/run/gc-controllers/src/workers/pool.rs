@@ -6,18 +6,18 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use gc_api::Outcome;
-use gc_fair::{Ending, Failure};
+use gc_fair::{Ending, Job, NextRun, Schedule};
 use gc_graph::Uid;
+use gc_queue::Guard;
 use gc_telemetry::failures::FAILURES_MIN;
-use gc_threads::{ThreadError, lock};
+use gc_threads::ThreadError;
 use log::{debug, trace, warn};
 
 use super::advice::with_account_advice;
 use super::delete::attempt_to_delete;
 use super::orphan::attempt_to_orphan;
-use super::queues::{queue_deletes, queue_waiting_write};
-use super::retries;
-use super::shared::{Job, Shared};
+use super::queues::{queue_deletes, queue_now};
+use super::shared::Shared;
 
 /// The minimum number of additional workers for each queue. The reads of one resource can occupy
 /// `--concurrent-gc-syncs` workers. If that resource stops responding, the spare workers still serve the others (F1).
@@ -55,7 +55,7 @@ impl Workers {
 /// The job of each worker. They alternate at first, so that both queues have workers if threads are scarce.
 fn jobs(concurrent_syncs: usize) -> impl Iterator<Item = Job> {
     let orphaning = concurrent_syncs + SPARE_WORKERS;
-    // Writes that wait for a webhook leave an eighth of these to other resources; see `gc_fair::WritePlaces`.
+    // Writes that wait for a webhook leave an eighth of these to other resources; see `gc_fair::WriteBulkhead`.
     let deleting = orphaning.max(2 * concurrent_syncs);
     let alternating = repeat_n([Job::Delete, Job::Orphan], orphaning).flatten();
     alternating.chain(repeat_n(Job::Delete, deleting - orphaning))
@@ -83,17 +83,9 @@ fn start_missing(
 
 /// The worker loop.
 fn work(shared: &Shared, job: Job) {
-    let queue = match job {
-        Job::Delete => &shared.to_delete,
-        Job::Orphan => &shared.to_orphan,
-    };
-    let backlog = match job {
-        Job::Delete => &shared.scheduling.delete_backlog,
-        Job::Orphan => &shared.scheduling.orphan_backlog,
-    };
     // The event loop starts the workers while collection is still paused.
     shared.pause.wait();
-    shared.context.run_worker(queue, |item| {
+    shared.context.run_worker(shared.queue(job), |item| {
         if shared.pause.is_paused() {
             // Requeue the item, so that it does not count as being processed during the pause.
             item.requeue_after(Duration::ZERO);
@@ -102,43 +94,45 @@ fn work(shared: &Shared, job: Job) {
         if shared.is_excluded(&item) {
             return item.finish_ok();
         }
-        let began_at = Instant::now();
-        let ending = match job {
-            Job::Delete => {
-                let ending = attempt_to_delete(shared, &item);
-                queue_waiting_write(shared);
-                ending
-            }
-            Job::Orphan => attempt_to_orphan(shared, &item),
-        };
-        let Some(ending) = ending else { return item.finish_without_retry() };
-        if let Ending::Blocked(..) = ending {
-            backlog.add(&item, began_at);
-        } else {
-            backlog.remove(&item, began_at);
+        let Some(ending) = attempt(shared, job, &item) else { return item.finish_without_retry() };
+        let schedule = schedule(shared, job, &item, &ending);
+        report(shared, &item, &ending, schedule.attempts);
+        queue_now(shared, job, &schedule.woken);
+        match schedule.next_run {
+            NextRun::Never => item.finish_ok(),
+            NextRun::After(delay) => item.requeue_after(delay),
+            NextRun::RetryByQueue => item.retry(),
+            NextRun::RetryAfter(delay) => item.retry_without_limit(delay),
         }
-        let mut attempts = item.num_requeues() + 1;
-        if let Ending::Polled(_) = ending {
-            lock(&shared.polls).insert(Uid::clone(&item), attempts);
-        } else {
-            attempts = attempts.saturating_sub(lock(&shared.polls).get(&*item).copied().unwrap_or_default());
-        }
-        report(shared, &item, &ending, attempts);
-        match ending {
-            Ending::Polled(_) | Ending::Failed(Failure { write_group: None, .. }) => item.retry(),
-            Ending::Failed(Failure { write_group: Some(group), retry_after, back_off_max, .. }) => {
-                let delay = retries::after_failure(shared, job, &item, group, back_off_max);
-                item.retry_without_limit(delay.max(retry_after.unwrap_or_default()));
-            }
-            Ending::Postponed(delay, _) | Ending::Blocked(delay, _) => item.requeue_after(delay),
-            Ending::Finished(outcome) => {
-                lock(&shared.polls).remove(&*item);
-                retries::after_success(shared, job, &item);
-                item.finish_ok();
-                pass_on(shared, outcome);
-            }
+        if let Ending::Finished(outcome) = ending {
+            pass_on(shared, outcome);
         }
     });
+}
+
+/// Runs one attempt, and counts its object as backlog while it is blocked. Returns `None` if the program stops first.
+fn attempt(shared: &Shared, job: Job, uid: &Uid) -> Option<Ending> {
+    let began_at = Instant::now();
+    let (ending, backlog) = match job {
+        Job::Delete => (attempt_to_delete(shared, uid)?, &shared.scheduling.delete_backlog),
+        Job::Orphan => (attempt_to_orphan(shared, uid)?, &shared.scheduling.orphan_backlog),
+    };
+    if let Ending::Blocked(..) = ending {
+        backlog.add(uid, began_at);
+    } else {
+        backlog.remove(uid, began_at);
+    }
+    Some(ending)
+}
+
+/// Asks the scheduler what follows an attempt.
+fn schedule(shared: &Shared, job: Job, item: &Guard<Uid>, ending: &Ending) -> Schedule<Uid> {
+    let retries = item.num_requeues();
+    // An operator replaces what an attempt releases, so an owner with late dependents is never retried early (O2).
+    let state = (job == Job::Orphan).then(|| shared.state());
+    let may_wake = |owner: &Uid| state.as_ref().is_none_or(|state| !state.has_late_dependents(owner));
+    let scheduler = shared.scheduler();
+    scheduler.lock().after_attempt(job, item, ending, retries, may_wake, scheduler.now())
 }
 
 /// Writes the log line and the entry of the status page.

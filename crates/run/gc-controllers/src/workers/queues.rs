@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gc_api::HUGE_OBJECT_THRESHOLD;
+use gc_fair::Job;
 use gc_graph::{Effect, Node, Uid};
 use gc_queue::{AddOptions, Delay};
 use gc_threads::lock;
@@ -58,20 +59,28 @@ pub(crate) fn apply_effects(shared: &Shared, effects: &mut Vec<Effect>) {
 }
 
 pub(super) fn queue_deletes(shared: &Shared, uids: &[Uid]) {
+    queue_now(shared, Job::Delete, uids);
+}
+
+pub(super) fn queue_now(shared: &Shared, job: Job, uids: &[Uid]) {
     // Most calls have no UID, and should not wait for the state's lock.
     if uids.is_empty() {
         return;
     }
     for (uid, flow) in uids.iter().zip(shared.flows(uids.iter().map(Some))) {
-        shared.to_delete.add_to_flow(uid.clone(), flow);
+        shared.queue(job).add_to_flow(uid.clone(), flow);
     }
 }
 
-/// Queues an object that has waited for a place for its write, if one is free now.
-pub(super) fn queue_waiting_write(shared: &Shared) {
-    if let Some(uid) = shared.write_places.next_waiting() {
-        queue_deletes(shared, &[uid]);
-    }
+/// Queues the objects that test whether failed writes work again.
+pub(crate) fn queue_probes(shared: &Shared) {
+    let scheduler = shared.scheduler();
+    let objects = scheduler.lock().due_probes(Job::Delete, scheduler.now());
+    queue_now(shared, Job::Delete, &objects);
+    let mut owners = scheduler.lock().due_probes(Job::Orphan, scheduler.now());
+    // An operator replaces what an attempt releases, so an owner with late dependents is never retried early (O2).
+    owners.retain(|owner| !shared.state().has_late_dependents(owner));
+    queue_now(shared, Job::Orphan, &owners);
 }
 
 /// Queues an owner whose check may scan all references to it. A tenant can cause such checks again and again, so
@@ -93,9 +102,8 @@ pub(crate) fn drop_all_items(shared: &Shared) {
     shared.to_delete.retain(|_| false);
     shared.to_orphan.retain(|_| false);
     retain_waiting(shared, |_| false);
-    lock(&shared.polls).clear();
     shared.failures.clear();
-    shared.scheduling.permits.reset();
+    shared.scheduler().lock().reset_breaker();
 }
 
 /// Drops old search results. If a queue is too long, also drops the items whose objects have left the graph.
@@ -106,7 +114,6 @@ pub(crate) fn drop_stale_items(shared: &Shared) {
         let state = lock(&shared.state);
         if STALE_ITEMS_KEPT + 2 * state.graph().len() < queue.items_len() {
             queue.retain(|uid| state.graph().get(uid).is_some());
-            lock(&shared.polls).retain(|uid, _| state.graph().get(uid).is_some());
         }
     }
     let state = lock(&shared.state);
@@ -114,14 +121,13 @@ pub(crate) fn drop_stale_items(shared: &Shared) {
     retain_waiting(shared, |uid| state.graph().get(uid).is_some());
     drop(state);
     // A dropped item has no attempt, whose end would have queued the next waiting object.
-    queue_waiting_write(shared);
+    let blocked = shared.scheduler().lock().next_blocked_write();
+    queue_deletes(shared, blocked.as_slice());
 }
 
-/// Drops the objects that wait for a place or for a recovery, unless `is_kept` returns true.
+/// Drops the objects that wait for a slot or for a recovery, unless `is_kept` returns true.
 fn retain_waiting(shared: &Shared, is_kept: impl Fn(&Uid) -> bool) {
-    shared.write_places.retain_waiting(&is_kept);
-    lock(&shared.failed_deletes).retain(&is_kept);
-    lock(&shared.failed_orphans).retain(&is_kept);
+    shared.scheduler().lock().retain(&is_kept);
     shared.scheduling.delete_backlog.retain(&is_kept);
     shared.scheduling.orphan_backlog.retain(&is_kept);
 }

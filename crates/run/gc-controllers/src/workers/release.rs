@@ -37,7 +37,7 @@ pub(super) fn release_all(shared: &Shared, owner: &Uid, releases: &[ReleaseAttem
     let next_release = Mutex::default();
     let release = |it: &&ReleaseAttempt| run_release(shared, (*it).clone(), &next_release);
     let (huge, small): (Vec<_>, Vec<_>) = releases.iter().partition(|it| shared.is_huge(it.uid()));
-    let mut outcomes = on_shared_threads(&shared.slots, shared.flow(owner), &small, release);
+    let mut outcomes = on_shared_threads(shared.scheduler(), shared.flow(owner), &small, release);
     // Huge dependents share one slot and are released one after the other, to limit memory (F3).
     match huge.first().map(|first| shared.take_slot(Class::HugeObject, first.uid())) {
         Some(Err(delay)) => {

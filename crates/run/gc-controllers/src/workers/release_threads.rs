@@ -3,10 +3,10 @@
 use std::sync::Mutex;
 use std::thread::{self, Builder};
 
-use gc_fair::Class;
+use gc_fair::{Class, Work};
 use gc_threads::{STACK_BYTES, lock};
 
-use crate::slots::{SharedSlots, SlotGuard};
+use crate::scheduler::{PermitGuard, SharedScheduler};
 
 /// Maps `work` over the items on the caller's thread, and on as many more as the namespace `flow` gets. The results
 /// are unordered.
@@ -14,12 +14,12 @@ use crate::slots::{SharedSlots, SlotGuard};
 /// An item can take seconds, so the share is not fixed: threads join when other owners have finished, and leave when
 /// other namespaces have arrived.
 pub(super) fn on_shared_threads<T: Sync, R: Send>(
-    slots: &SharedSlots,
+    scheduler: &SharedScheduler,
     flow: u64,
     items: &[T],
     work: impl Fn(&T) -> R + Sync,
 ) -> Vec<R> {
-    let batch = Batch { slots, flow, waiting: Mutex::new(items.iter()), results: Mutex::default(), work };
+    let batch = Batch { scheduler, flow, waiting: Mutex::new(items.iter()), results: Mutex::default(), work };
     thread::scope(|scope| {
         while let Some(item) = batch.next_item() {
             let waiting = lock(&batch.waiting).len();
@@ -37,7 +37,7 @@ pub(super) fn on_shared_threads<T: Sync, R: Send>(
 }
 
 struct Batch<'a, T, R, W> {
-    slots: &'a SharedSlots,
+    scheduler: &'a SharedScheduler,
     flow: u64,
     waiting: Mutex<std::slice::Iter<'a, T>>,
     results: Mutex<Vec<R>>,
@@ -49,8 +49,8 @@ impl<'a, T, R, W: Fn(&T) -> R> Batch<'a, T, R, W> {
         lock(&self.waiting).next()
     }
 
-    fn take_slot(&self) -> Option<SlotGuard<'a>> {
-        self.slots.take(Class::ReleaseThread, self.flow).ok()
+    fn take_slot(&self) -> Option<PermitGuard<'a>> {
+        self.scheduler.admit(Work::Slow { class: Class::ReleaseThread, namespace: self.flow, name: 0 }).ok()
     }
 
     fn process(&self, item: &T) {
@@ -59,7 +59,7 @@ impl<'a, T, R, W: Fn(&T) -> R> Batch<'a, T, R, W> {
     }
 
     /// Processes items for as long as the namespace gets the slot again.
-    fn help(&self, mut slot: SlotGuard<'a>) {
+    fn help(&self, mut slot: PermitGuard<'a>) {
         while let Some(item) = self.next_item() {
             self.process(item);
             drop(slot);

@@ -13,38 +13,29 @@ use gc_core::orphan_record::RecordEvent;
 use gc_core::recording::{AttemptStep, Entry};
 use gc_core::watches::Input;
 use gc_core::{Reason, State};
-use gc_fair::{Class, FailedWrites, WriteGroup};
+use gc_fair::{Class, Job, Work, WriteGroup};
 use gc_graph::Uid;
 use gc_queue::Queue;
 use gc_telemetry::failures::Failures;
 use gc_telemetry::health::Health;
 use gc_telemetry::sources::GraphChanges;
 use gc_threads::lock;
-use hashbrown::HashMap;
 
 use super::record_signals::RecordSignals;
 use super::shared_reads::Reads;
 use crate::context::Context;
 use crate::not_sent::NotSent;
 use crate::pause::Pause;
+use crate::scheduler::{PermitGuard, SharedScheduler};
 use crate::scheduling::Scheduling;
 use crate::searches::Searches;
 use crate::send::send_unless_paused;
-use crate::slots::{SharedSlots, SlotGuard};
 use crate::state::{ControllerState, Reports};
-use crate::write_places::SharedPlaces;
 
 /// The maximum number of owners in the orphan record. They take 40 to 140 KB, and an object's annotations may have 256.
 const RECORDED_OWNERS_MAX: usize = 1_000;
 /// How long a worker waits for the orphan record before it begins an attempt that may have to be repeated.
 const RECORD_WAIT_MAX: Duration = Duration::from_secs(1);
-
-/// What a worker does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Job {
-    Delete,
-    Orphan,
-}
 
 /// What the event loop and the workers share.
 #[derive(Debug)]
@@ -70,13 +61,6 @@ pub(crate) struct Shared {
     /// Sends findings to the event loop, which applies them to the graph.
     pub(super) findings: Sender<Finding>,
     pub(super) owner_reads: Reads,
-    /// For each object that is retried only to poll an owner, the number of its attempts up to the last successful
-    /// poll. These attempts increase the back-off, but do not count as failures.
-    pub(super) polls: Mutex<HashMap<Uid, u32>>,
-    pub(super) slots: SharedSlots,
-    pub(super) write_places: SharedPlaces,
-    pub(super) failed_deletes: Mutex<FailedWrites<Uid>>,
-    pub(super) failed_orphans: Mutex<FailedWrites<Uid>>,
     /// Hashes a namespace name to its flow ID for fair queuing.
     hasher: RandomState,
 }
@@ -93,10 +77,6 @@ impl Shared {
                 to_orphan.clone(),
                 scheduling.waiting_owners.clone(),
             ),
-            slots: SharedSlots::new(context.settings.concurrent_gc_syncs),
-            write_places: SharedPlaces::new(context.settings.concurrent_gc_syncs),
-            failed_deletes: Mutex::default(),
-            failed_orphans: Mutex::default(),
             state,
             to_delete,
             to_orphan,
@@ -111,7 +91,6 @@ impl Shared {
             term: AtomicU64::new(0),
             findings,
             owner_reads: Reads::default(),
-            polls: Mutex::default(),
             hasher: RandomState::new(),
         }
     }
@@ -228,14 +207,30 @@ impl Shared {
         })
     }
 
+    pub(crate) fn scheduler(&self) -> &SharedScheduler {
+        &self.scheduling.scheduler
+    }
+
     /// Takes a slot for the namespace of `object`. The error is the retry delay.
-    pub(super) fn take_slot(&self, class: Class, object: &Uid) -> Result<SlotGuard<'_>, Duration> {
-        self.slots.take(class, self.flow(object))
+    pub(super) fn take_slot(&self, class: Class, object: &Uid) -> Result<PermitGuard<'_>, Duration> {
+        self.scheduler().admit(Work::Slow { class, namespace: self.flow(object), name: 0 })
     }
 
     /// Takes the only slot of `class` for this name. The error is the retry delay.
-    pub(super) fn take_slot_for_name(&self, class: Class, name: &Target) -> Result<SlotGuard<'_>, Duration> {
-        self.slots.take_for_object(class, self.hasher.hash_one(&name.namespace), self.hasher.hash_one(name))
+    pub(super) fn take_slot_for_name(
+        &self,
+        class: Class,
+        name: &Target,
+    ) -> Result<PermitGuard<'_>, Duration> {
+        let namespace = self.hasher.hash_one(&name.namespace);
+        self.scheduler().admit(Work::Slow { class, namespace, name: self.hasher.hash_one(name) })
+    }
+
+    pub(super) fn queue(&self, job: Job) -> &Queue<Uid> {
+        match job {
+            Job::Delete => &self.to_delete,
+            Job::Orphan => &self.to_orphan,
+        }
     }
 
     pub(super) fn read(&self, target: &Target, parts: Parts<'_>) -> Result<Reply, NotSent> {
@@ -249,7 +244,7 @@ impl Shared {
         reason: Reason<'_>,
         parts: Parts<'_>,
     ) -> Result<Reply, NotSent> {
-        send_unless_paused(&self.context, &self.scheduling.permits, &self.pause, request, reason, parts)
+        send_unless_paused(&self.context, self.scheduler(), &self.pause, request, reason, parts)
     }
 
     /// Tells the workers to exit after their current request.

@@ -1,4 +1,4 @@
-//! Counts the slots that each namespace holds, and applies the table of limits.
+//! One bulkhead for each class of slow work. Counts the slots that each namespace holds, and applies the table of limits.
 
 use std::hash::Hash;
 use std::time::Duration;
@@ -18,12 +18,12 @@ const POSTPONED_NAMESPACES_MAX: usize = 1_000;
 /// Decides whether a namespace may take one more slot of a [`Class`]. `N` identifies a namespace, for example by
 /// its name or by a hash of it.
 #[derive(Clone, Debug)]
-pub struct Slots<N> {
+pub struct Bulkheads<N> {
     workers: usize,
     pools: HashMap<Class, Pool<N>>,
 }
 
-/// A slot that is taken. Pass it to [`Slots::release`] when the work has ended.
+/// A slot that is taken. Pass it to [`Bulkheads::release`] when the work has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use = "the slot stays taken until it is released"]
 pub struct Slot {
@@ -55,10 +55,10 @@ struct Holder<N> {
     counts_until: Duration,
 }
 
-impl<N: Clone + Eq + Hash> Slots<N> {
+impl<N: Clone + Eq + Hash> Bulkheads<N> {
     /// Creates the slots for queues that each have this number of workers.
-    pub fn new(workers: usize) -> Slots<N> {
-        Slots { workers, pools: HashMap::new() }
+    pub fn new(workers: usize) -> Bulkheads<N> {
+        Bulkheads { workers, pools: HashMap::new() }
     }
 
     /// Lowers the number of slots of a class, for example if the process may open only a few files. Each call replaces
@@ -67,7 +67,7 @@ impl<N: Clone + Eq + Hash> Slots<N> {
         self.pool(class).limit.total = class.limit(self.workers).total.min(total);
     }
 
-    /// Whether [`Slots::take`] would succeed. Asking reserves nothing.
+    /// Whether [`Bulkheads::take`] would succeed. Asking reserves nothing.
     pub fn is_free(&self, class: Class, namespace: &N, now: Duration) -> bool {
         let pool = self.pools.get(&class);
         pool.is_none_or(|pool| !pool.is_held_by(namespace, 0) && pool.has_room_for(namespace, now))
@@ -83,7 +83,7 @@ impl<N: Clone + Eq + Hash> Slots<N> {
         self.take_for_object(class, namespace, 0, now)
     }
 
-    /// Like [`Slots::take`], for a class that has one slot for each object. `object` identifies the object within its
+    /// Like [`Bulkheads::take`], for a class that has one slot for each object. `object` identifies the object within its
     /// namespace, for example by a hash of its resource and name.
     ///
     /// # Errors

@@ -1,4 +1,4 @@
-//! Limits the writes in flight, so that those that wait for a webhook cannot occupy all threads (F1).
+//! A bulkhead for the writes in flight, so that those that wait for a webhook cannot occupy all threads (F1).
 
 use std::collections::VecDeque;
 use std::hash::Hash;
@@ -10,10 +10,7 @@ use hashbrown::HashSet;
 
 use crate::breaker::LATE_AFTER;
 
-/// The timeout of every write. A webhook can delay it, and the API server itself gives up after 34 s.
-pub const WRITE_TIMEOUT: Duration = Duration::from_secs(35);
-
-/// Counts the writes in flight, and keeps the objects that wait for a place. `T` identifies an object.
+/// Counts the writes in flight, and keeps the objects that wait for a slot. `T` identifies an object.
 ///
 /// | Writes to the same resource in flight | A write may begin if there are fewer than | With 20 workers |
 /// |---|---|---|
@@ -23,7 +20,7 @@ pub const WRITE_TIMEOUT: Duration = Duration::from_secs(35);
 ///
 /// The caller starts twice as many threads as `workers`, so that some remain for other resources.
 #[derive(Clone, Debug)]
-pub struct WritePlaces<T> {
+pub struct WriteBulkhead<T> {
     workers: usize,
     in_flight: Vec<Group>,
     /// The groups that have waiting objects, in the order of their turns.
@@ -55,14 +52,14 @@ impl Group {
     }
 }
 
-impl<T: Clone + Eq + Hash> WritePlaces<T> {
-    /// Creates the places for this number of workers.
-    pub fn new(workers: usize) -> WritePlaces<T> {
+impl<T: Clone + Eq + Hash> WriteBulkhead<T> {
+    /// Creates the slots for this number of workers.
+    pub fn new(workers: usize) -> WriteBulkhead<T> {
         let workers = workers.max(1);
-        WritePlaces { workers, in_flight: Vec::new(), turns: VecDeque::new(), waiting: HashSet::new() }
+        WriteBulkhead { workers, in_flight: Vec::new(), turns: VecDeque::new(), waiting: HashSet::new() }
     }
 
-    /// Takes a place for a write to `target`, and returns whether one was free.
+    /// Takes a slot for a write to `target`, and returns whether one was free.
     pub fn take(&mut self, target: &Target) -> bool {
         let is_free = self.is_free(&target.resource, &target.namespace);
         if is_free {
@@ -71,7 +68,7 @@ impl<T: Clone + Eq + Hash> WritePlaces<T> {
         is_free
     }
 
-    /// Frees the place of a write that has taken this long.
+    /// Frees the slot of a write that has taken this long.
     pub fn release(&mut self, target: &Target, took: Duration) {
         if let Some(index) = self.in_flight.iter().position(|group| group.has(target)) {
             self.in_flight.swap_remove(index);
@@ -86,7 +83,7 @@ impl<T: Clone + Eq + Hash> WritePlaces<T> {
         }
     }
 
-    /// Keeps an object that has found no place, until [`WritePlaces::next_waiting`] returns it.
+    /// Keeps an object that has found no slot, until [`WriteBulkhead::next_waiting`] returns it.
     pub fn add_waiting(&mut self, target: &Target, object: T) {
         if !self.waiting.insert(object.clone()) {
             return;
@@ -98,7 +95,7 @@ impl<T: Clone + Eq + Hash> WritePlaces<T> {
         }
     }
 
-    /// Removes a waiting object for which a place is free. Call this after each attempt, whether it has written or not,
+    /// Removes a waiting object for which a slot is free. Call this after each attempt, whether it has written or not,
     /// because a returned object may need no write any more.
     pub fn next_waiting(&mut self) -> Option<T> {
         let index = self.turns.iter().position(|it| self.is_free(&it.group.resource, &it.group.namespace))?;

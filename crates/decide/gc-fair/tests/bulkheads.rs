@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gc_fair::Class::{self, *};
-use gc_fair::{Slot, Slots};
+use gc_fair::{Bulkheads, Slot};
 
 const START: Duration = Duration::ZERO;
 
@@ -12,14 +12,14 @@ fn at(seconds: u64) -> Duration {
 }
 
 /// Asks for a slot for each of the namespaces 0 to 99, and returns the slots that they get.
-fn take_all(slots: &mut Slots<u64>, class: Class, now: Duration) -> Vec<Slot> {
+fn take_all(slots: &mut Bulkheads<u64>, class: Class, now: Duration) -> Vec<Slot> {
     (0..100).filter_map(|namespace| slots.take(class, &namespace, now).ok()).collect()
 }
 
 #[test]
 fn f2_each_class_has_its_own_slots() {
     let totals = |workers| {
-        let mut slots = Slots::new(workers);
+        let mut slots = Bulkheads::new(workers);
         [ManyOwners, ManyOwnersBriefly, HugeObject, VirtualOwnerRead]
             .map(|class| take_all(&mut slots, class, START).len())
     };
@@ -29,7 +29,7 @@ fn f2_each_class_has_its_own_slots() {
 
 #[test]
 fn f2_one_long_attempt_for_each_namespace() {
-    let mut slots = Slots::new(20);
+    let mut slots = Bulkheads::new(20);
     let first = slots.take(ManyOwners, &1, START).unwrap();
     assert!(slots.take(ManyOwners, &1, START).is_err());
     let second = slots.take(ManyOwners, &2, START).unwrap();
@@ -39,7 +39,7 @@ fn f2_one_long_attempt_for_each_namespace() {
 
 #[test]
 fn f2_second_release_frees_no_other_slot() {
-    let mut slots = Slots::new(20);
+    let mut slots = Bulkheads::new(20);
     let first = slots.take(ManyOwners, &1, START).unwrap();
     slots.release(first);
     assert!(slots.take(ManyOwners, &1, START).is_ok());
@@ -49,7 +49,7 @@ fn f2_second_release_frees_no_other_slot() {
 
 #[test]
 fn f2_waiting_namespace_gets_the_next_slot() {
-    let mut slots = Slots::new(4);
+    let mut slots = Bulkheads::new(4);
     let first = slots.take(ManyOwners, &1, at(0)).unwrap();
     assert_eq!(slots.take(ManyOwners, &2, at(0)), Err(at(1)));
     assert!(slots.take(ManyOwners, &4, at(0)).is_err());
@@ -64,7 +64,7 @@ fn f2_waiting_namespace_gets_the_next_slot() {
 
 #[test]
 fn f2_postponed_long_attempts_are_spread_out() {
-    let (mut slots, now) = (Slots::new(20), at(60));
+    let (mut slots, now) = (Bulkheads::new(20), at(60));
     let _running = slots.take(ManyOwners, &1, now);
     let delays: Vec<Duration> = (0..2_000).filter_map(|_| slots.take(ManyOwners, &1, now).err()).collect();
     assert_eq!([delays[0], delays[1], delays[100]].map(|delay| delay.as_millis()), [1_000, 1_010, 2_000]);
@@ -73,9 +73,10 @@ fn f2_postponed_long_attempts_are_spread_out() {
 
 #[test]
 fn f2_namespace_gets_a_long_or_brief_slot() {
-    let mut slots = Slots::new(4);
-    let take =
-        |slots: &mut Slots<u64>, namespace| slots.take_or(ManyOwners, ManyOwnersBriefly, &namespace, START);
+    let mut slots = Bulkheads::new(4);
+    let take = |slots: &mut Bulkheads<u64>, namespace| {
+        slots.take_or(ManyOwners, ManyOwnersBriefly, &namespace, START)
+    };
     let long = take(&mut slots, 1).unwrap();
     assert!(take(&mut slots, 1).is_err(), "it has a long slot");
     let brief = take(&mut slots, 2).unwrap();
@@ -86,7 +87,7 @@ fn f2_namespace_gets_a_long_or_brief_slot() {
 
 #[test]
 fn f2_brief_slot_yields_only_if_others_wait() {
-    let mut slots = Slots::new(4);
+    let mut slots = Bulkheads::new(4);
     let brief = slots.take(ManyOwnersBriefly, &1, at(0)).unwrap();
     assert!(!slots.must_yield(brief, at(1)));
     assert!(slots.take(ManyOwnersBriefly, &2, at(0)).is_err());
@@ -95,8 +96,8 @@ fn f2_brief_slot_yields_only_if_others_wait() {
 
 #[test]
 fn f2_second_read_of_a_name_is_postponed() {
-    let mut slots = Slots::new(20);
-    let read = |slots: &mut Slots<_>, namespace, name| {
+    let mut slots = Bulkheads::new(20);
+    let read = |slots: &mut Bulkheads<_>, namespace, name| {
         slots.take_for_object(VirtualOwnerRead, &namespace, name, START)
     };
     let first = read(&mut slots, "ns", 1).unwrap();
@@ -110,7 +111,7 @@ fn f2_second_read_of_a_name_is_postponed() {
 #[test]
 fn f2_slow_searches_stop_counting() {
     for (class, total, counts_for) in [(FirstSearch, 8, 1), (RepeatedSearch, 2, 5)] {
-        let mut slots = Slots::new(20);
+        let mut slots = Bulkheads::new(20);
         assert_eq!(take_all(&mut slots, class, START).len(), total);
         assert!(!slots.is_free(class, &99, at(counts_for) - Duration::from_millis(1)));
         assert!(slots.is_free(class, &99, at(counts_for)), "searches reserve no turn");
@@ -120,7 +121,7 @@ fn f2_slow_searches_stop_counting() {
 
 #[test]
 fn f4_cap_only_lowers_the_number_of_slots() {
-    let mut slots = Slots::new(20);
+    let mut slots = Bulkheads::new(20);
     slots.cap(Search, 3);
     assert_eq!(take_all(&mut slots, Search, START).len(), 3);
     slots.cap(Search, 1_000);
@@ -130,7 +131,7 @@ fn f4_cap_only_lowers_the_number_of_slots() {
 #[test]
 fn f2_orphaning_namespace_leaves_slots_for_the_next() {
     for (class, shares) in [(Orphaning, [16, 3, 1, 1]), (ReleaseThread, [64, 12, 3, 1])] {
-        let mut slots = Slots::new(20);
+        let mut slots = Bulkheads::new(20);
         let take_share =
             |namespace| (0..100).filter(|_| slots.take(class, &namespace, START).is_ok()).count();
         assert_eq!([1, 2, 3, 4].map(take_share), shares);

@@ -1,0 +1,330 @@
+//! Decides when the garbage collector works. Its workers ask two questions, and obey the answers.
+//!
+//! **May this work start now?** [`Scheduler::admit`] asks one mechanism for each kind of [`Work`]:
+//!
+//! | Work | Mechanism | If it may not start |
+//! |---|---|---|
+//! | A read | The [`CircuitBreaker`] of its resource | The worker waits while the resource answers. Otherwise the object is postponed. |
+//! | A write | None. The circuit breaker only learns how it has ended. | |
+//! | The slot for a write of a delete attempt | The [`WriteBulkhead`] | The worker waits for 100 ms. Then the object waits until a slot is free. |
+//! | Work that can occupy a worker for long | The [`Bulkheads`] of its [`Class`] | The object is postponed. |
+//!
+//! **When does this object run next?** [`Scheduler::after_attempt`] decides by the [`Ending`] of its attempt:
+//!
+//! | Ending | The next attempt |
+//! |---|---|
+//! | Finished | None |
+//! | Postponed or blocked | After the delay in the ending |
+//! | Polled, or failed without a write | After the back-off of its queue, which is that of client-go |
+//! | A failed write | After the back-off of [`FailedWrites`], and not before the `Retry-After` of a 429 |
+//!
+//! An object runs earlier if a watch event queues it, if another object wakes it ([`Schedule::woken`]), or if it is a
+//! probe ([`Scheduler::due_probes`]). Once a request is admitted, only the limits of gc-client can delay it.
+
+use std::hash::Hash;
+use std::sync::Arc;
+use std::time::Duration;
+
+use gc_api::{ApiResource, Target};
+use hashbrown::HashMap;
+
+use crate::breaker::{Admission, CircuitBreaker, RequestEnd};
+use crate::bulkheads::{Bulkheads, Slot};
+use crate::ending::{Ending, Failure};
+use crate::failed_writes::FailedWrites;
+use crate::limits::Class;
+use crate::write_bulkhead::WriteBulkhead;
+
+/// The timeout of every write. A webhook can delay it, and the API server itself gives up after 34 s.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(35);
+/// The longest time that a read waits before it asks again. Usually, the end of another request comes earlier.
+const READ_WAIT_MAX: Duration = Duration::from_millis(50);
+/// How long a worker waits for the slot of a write before it turns to other objects. Without a webhook, a slot is free
+/// within milliseconds, and waiting is cheaper than a second attempt.
+const WRITE_WAIT_MAX: Duration = Duration::from_millis(100);
+/// An object without a slot for its write is woken when one is free, or runs after this time.
+const BLOCKED_WRITE_DELAY: Duration = Duration::from_secs(1_000);
+/// An object that still needs a broken resource is retried within this time, which exceeds the longest back-off.
+const FAILURE_AGE_MAX: Duration = Duration::from_secs(1_200);
+
+/// The limits of all workers. `T` identifies an object.
+#[derive(Clone, Debug)]
+pub struct Scheduler<T> {
+    breaker: CircuitBreaker,
+    bulkheads: Bulkheads<u64>,
+    write_bulkhead: WriteBulkhead<T>,
+    failed_deletes: FailedWrites<T>,
+    failed_orphans: FailedWrites<T>,
+    /// For each object that polls an owner, the number of its attempts up to the last poll. These attempts increase the
+    /// back-off, but do not count as failures.
+    polls: HashMap<T, u32>,
+}
+
+/// The queue of a worker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Job {
+    /// Checks objects, and deletes those that are garbage.
+    Delete,
+    /// Releases the dependents of owners that are deleted with Orphan.
+    Orphan,
+}
+
+/// Something that needs a [`Permit`]. Namespaces and names are numbers that the caller chooses, such as hashes.
+#[derive(Debug)]
+pub enum Work<'a, T> {
+    /// A GET.
+    Read(&'a Target),
+    /// A DELETE or a patch.
+    Write(&'a Target),
+    /// The slot that the delete attempt of an object holds around each [`Work::Write`].
+    WriteSlot(&'a Target, &'a T),
+    /// Work of this class in a namespace.
+    Slow {
+        /// Selects the bulkhead.
+        class: Class,
+        /// The namespace whose share it uses.
+        namespace: u64,
+        /// For a class with one slot for each object, its name. Otherwise 0.
+        name: u64,
+    },
+    /// The reads of many owners in this namespace. If others fill that bulkhead, it gets a slot for a short time.
+    ManyOwners(u64),
+}
+
+/// Whether work may start now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Decision {
+    /// Pass the permit to [`Scheduler::finish`] when the work has ended.
+    Start(Permit),
+    /// Ask again when other work of the same kind has started or ended, and at the latest after this time.
+    Wait(Duration),
+    /// End the attempt.
+    Postpone(Postponement),
+}
+
+/// When an object is tried again whose work may not start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Postponement {
+    /// The time until its next attempt.
+    pub delay: Duration,
+    /// Whether to log that the resource is broken. True at most once a minute for each resource.
+    pub should_warn: bool,
+}
+
+/// Permission for one piece of work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Permit {
+    /// The timeout of a request.
+    pub timeout: Duration,
+    began_at: Duration,
+    slot: Option<Slot>,
+}
+
+/// What follows an attempt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Schedule<T> {
+    /// When the object runs next.
+    pub next_run: NextRun,
+    /// The number of this attempt since the object's last success or poll.
+    pub attempts: u32,
+    /// Other objects of the same queue that run now.
+    pub woken: Vec<T>,
+}
+
+/// When an object runs next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NextRun {
+    /// Not until something changes. Its back-off ends.
+    Never,
+    /// After this time. Its back-off stays as it is.
+    After(Duration),
+    /// After the back-off of its queue.
+    RetryByQueue,
+    /// After this time. The attempt counts as a retry of its queue.
+    RetryAfter(Duration),
+}
+
+impl<T: Clone + Eq + Hash> Scheduler<T> {
+    /// `workers` is the value of `--concurrent-gc-syncs`. At most `release_threads_max` additional threads release
+    /// dependents, for example because the process may open only a few files.
+    pub fn new(workers: usize, release_threads_max: usize) -> Scheduler<T> {
+        let mut bulkheads = Bulkheads::new(workers);
+        bulkheads.cap(Class::ReleaseThread, release_threads_max);
+        Scheduler {
+            breaker: CircuitBreaker::new(workers),
+            bulkheads,
+            write_bulkhead: WriteBulkhead::new(workers),
+            failed_deletes: FailedWrites::default(),
+            failed_orphans: FailedWrites::default(),
+            polls: HashMap::new(),
+        }
+    }
+
+    /// Decides whether `work` may start now. The caller has first asked for it at `asked_at`.
+    pub fn admit(&mut self, work: &Work<'_, T>, asked_at: Duration, now: Duration) -> Decision {
+        match *work {
+            Work::Read(target) => self.admit_read(target, now),
+            Work::Write(_) => Decision::Start(Permit { timeout: WRITE_TIMEOUT, ..Permit::new(now) }),
+            Work::WriteSlot(target, object) => self.admit_write(target, object, asked_at, now),
+            Work::Slow { class, namespace, name } => {
+                Decision::of_slot(self.bulkheads.take_for_object(class, &namespace, name, now), now)
+            }
+            Work::ManyOwners(namespace) => {
+                let slot =
+                    self.bulkheads.take_or(Class::ManyOwners, Class::ManyOwnersBriefly, &namespace, now);
+                Decision::of_slot(slot, now)
+            }
+        }
+    }
+
+    fn admit_read(&mut self, target: &Target, now: Duration) -> Decision {
+        match self.breaker.admit_read(target, now) {
+            Admission::Send => {
+                let timeout = self.breaker.response_timeout(&target.resource, now);
+                Decision::Start(Permit { timeout, ..Permit::new(now) })
+            }
+            Admission::Wait => Decision::Wait(READ_WAIT_MAX),
+            Admission::Postpone { delay, should_warn } => {
+                Decision::Postpone(Postponement { delay, should_warn })
+            }
+        }
+    }
+
+    fn admit_write(&mut self, target: &Target, object: &T, asked_at: Duration, now: Duration) -> Decision {
+        if self.write_bulkhead.take(target) {
+            return Decision::Start(Permit::new(now));
+        }
+        let gives_up_at = asked_at + WRITE_WAIT_MAX;
+        if now < gives_up_at {
+            return Decision::Wait(gives_up_at - now);
+        }
+        self.write_bulkhead.add_waiting(target, object.clone());
+        Decision::Postpone(Postponement { delay: BLOCKED_WRITE_DELAY, should_warn: false })
+    }
+
+    /// Records the end of admitted work. `end` counts only for a read or a write.
+    pub fn finish(&mut self, work: &Work<'_, T>, permit: Permit, end: RequestEnd, now: Duration) {
+        match *work {
+            Work::Read(target) => self.breaker.finish_read(target, permit.began_at, now, end),
+            Work::Write(target) => self.breaker.finish_write(target, permit.began_at, now, end),
+            Work::WriteSlot(target, _) => {
+                self.write_bulkhead.release(target, now.saturating_sub(permit.began_at))
+            }
+            Work::Slow { .. } | Work::ManyOwners(_) => {
+                if let Some(slot) = permit.slot {
+                    self.bulkheads.release(slot);
+                }
+            }
+        }
+    }
+
+    /// Whether the holder of a short slot must give it up, because other namespaces wait.
+    pub fn must_yield(&self, permit: Permit, now: Duration) -> bool {
+        permit.slot.is_some_and(|slot| self.bulkheads.must_yield(slot, now))
+    }
+
+    /// Postpones an attempt that has waited in vain for another worker's read of an owner in `resource`.
+    pub fn postpone_behind_read(&mut self, resource: &Arc<ApiResource>, now: Duration) -> Postponement {
+        let (delay, should_warn) = self.breaker.postpone(resource, now);
+        Postponement { delay, should_warn }
+    }
+
+    /// Whether several namespaces wait for reads of `resource`. The caller then has to wake all waiting workers, because
+    /// it does not know whose turn it is.
+    pub fn is_contended(&self, resource: &ApiResource) -> bool {
+        self.breaker.is_contended(resource)
+    }
+
+    /// Decides when `object` runs next. `retries` is its number of retries in its queue. An object for which `may_wake`
+    /// returns false keeps its time if another one recovers.
+    pub fn after_attempt(
+        &mut self,
+        job: Job,
+        object: &T,
+        ending: &Ending,
+        retries: u32,
+        may_wake: impl Fn(&T) -> bool,
+        now: Duration,
+    ) -> Schedule<T> {
+        let mut attempts = (retries + 1).saturating_sub(self.polls.get(object).copied().unwrap_or_default());
+        // Any delete attempt can leave a slot free, also one that was woken for it and then needs no write.
+        let mut woken = Vec::new();
+        if job == Job::Delete {
+            woken.extend(self.next_blocked_write());
+        }
+        let next_run = match ending {
+            Ending::Finished(_) => {
+                self.polls.remove(object);
+                woken.extend(self.failed_writes(job).recover(object, may_wake));
+                NextRun::Never
+            }
+            Ending::Postponed(delay, _) | Ending::Blocked(delay, _) => NextRun::After(*delay),
+            Ending::Polled(_) => {
+                attempts = retries + 1;
+                self.polls.insert(object.clone(), attempts);
+                NextRun::RetryByQueue
+            }
+            Ending::Failed(Failure { write_group: None, .. }) => NextRun::RetryByQueue,
+            Ending::Failed(Failure { write_group: Some(group), retry_after, back_off_max, .. }) => {
+                let back_off = self.failed_writes(job).add(object, *group, *back_off_max, now);
+                NextRun::RetryAfter(back_off.max(retry_after.unwrap_or_default()))
+            }
+        };
+        Schedule { next_run, attempts, woken }
+    }
+
+    /// The objects that run now, to test whether failed writes work again. Call this once a second.
+    pub fn due_probes(&mut self, job: Job, now: Duration) -> Vec<T> {
+        self.failed_writes(job).due_probes(now)
+    }
+
+    /// An object of the delete queue that has waited for the slot of a write, if one is free now.
+    pub fn next_blocked_write(&mut self) -> Option<T> {
+        self.write_bulkhead.next_waiting()
+    }
+
+    /// Forgets the objects for which `is_kept` returns false, and frees their memory.
+    pub fn retain(&mut self, is_kept: impl Fn(&T) -> bool) {
+        self.write_bulkhead.retain_waiting(&is_kept);
+        self.failed_deletes.retain(&is_kept);
+        self.failed_orphans.retain(&is_kept);
+        self.polls.retain(|object, _| is_kept(object));
+    }
+
+    /// Forgets how the resources have answered. Call this when another API server may be answering.
+    pub fn reset_breaker(&mut self) {
+        self.breaker.reset();
+    }
+
+    /// The number of resources that do not answer, or whose writes keep failing.
+    pub fn broken_resources(&self, now: Duration) -> usize {
+        self.breaker.recently_broken_len(now, FAILURE_AGE_MAX)
+    }
+
+    fn failed_writes(&mut self, job: Job) -> &mut FailedWrites<T> {
+        match job {
+            Job::Delete => &mut self.failed_deletes,
+            Job::Orphan => &mut self.failed_orphans,
+        }
+    }
+}
+
+impl Decision {
+    fn of_slot(slot: Result<Slot, Duration>, now: Duration) -> Decision {
+        match slot {
+            Ok(slot) => Decision::Start(Permit { slot: Some(slot), ..Permit::new(now) }),
+            Err(delay) => Decision::Postpone(Postponement { delay, should_warn: false }),
+        }
+    }
+}
+
+impl Permit {
+    fn new(now: Duration) -> Permit {
+        Permit { timeout: Duration::MAX, began_at: now, slot: None }
+    }
+
+    /// Whether it has a short slot whose time is over.
+    pub fn is_expired(self, now: Duration) -> bool {
+        self.slot.is_some_and(|slot| slot.is_expired(now))
+    }
+}
