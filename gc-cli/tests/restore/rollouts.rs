@@ -113,6 +113,14 @@ fn x10_revision_of_the_controller_gets_its_saved_number() {
     assert_eq!(lab.object("controllerrevisions.apps", "shop", "db-15")["revision"], 15);
 }
 
+/// As after `kubectl delete all`.
+#[test]
+fn x10_canary_without_pvcs_needs_no_saved_pods() {
+    let lab = lab("", set(), dependents(&[]));
+    lab.says(RESTORE, 1, "until its controller has acted");
+    assert_eq!(spec(&lab)["template"], template("db:15"));
+}
+
 #[test]
 fn x10_canary_deletes_no_pod_that_has_survived() {
     let lab = lab("pod/db-1 @shop", with_claims(set()), dependents(&[15, 16]));

@@ -47,6 +47,14 @@ struct Workload<'a> {
     has_claims: bool,
 }
 
+impl Workload<'_> {
+    /// The template in the revision with this name.
+    fn template_named(&self, name: &str) -> Option<Value> {
+        let revision = self.revisions.iter().find(|revision| revision.key.name == name)?;
+        Some(template_of(&revision.object))
+    }
+}
+
 impl Rollouts {
     pub(crate) fn new(archive: &Archive) -> Rollouts {
         let mut workloads = BTreeMap::new();
@@ -170,10 +178,26 @@ fn of_stateful_set(workload: &Workload<'_>) -> Option<Rollout> {
     if replicas == 0 || latest.is_empty() || has_finished || !has_two_revisions {
         return None;
     }
-    if replicas > REPLICAS_MAX {
+    let rollout = by_replicas(workload, current, latest)?;
+    // Without PVCs, no image can do harm. The replicas below a partition still need the current revision, because no
+    // later apply reaches them.
+    if matches!(rollout, Rollout::Inexact)
+        && !workload.has_claims
+        && partition(set) > 0
+        && current != latest
+        && let Some(template) = workload.template_named(current)
+    {
+        return Some(Rollout::HeldByStrategy(template));
+    }
+    Some(rollout)
+}
+
+/// Decides by the revision of each replica of a StatefulSet.
+fn by_replicas(workload: &Workload<'_>, current: &str, latest: &str) -> Option<Rollout> {
+    let set = &workload.item.object;
+    if replicas(set) > REPLICAS_MAX {
         return Some(Rollout::Inexact);
     }
-
     let pods = BTreeMap::from_iter(workload.pods.iter().map(|pod| (&pod.key, &pod.object)));
     let mut earlier = BTreeSet::new();
     let mut is_held = true;
@@ -198,8 +222,7 @@ fn of_stateful_set(workload: &Workload<'_>) -> Option<Rollout> {
         return Some(Rollout::Inexact);
     }
     let name = earlier.pop_first()?;
-    let revision = workload.revisions.iter().find(|revision| revision.key.name == name);
-    Some(match revision.map(|revision| template_of(&revision.object)) {
+    Some(match workload.template_named(name) {
         Some(template) if earlier.is_empty() && is_held => Rollout::HeldByStrategy(template),
         Some(template) if earlier.is_empty() && may_roll_back(workload, name) => {
             Rollout::RolledBack(template)

@@ -28,7 +28,7 @@ pub const SCENARIOS: &[Scenario] =
     &[own("generated_rollouts", run).only_on_rig("it starts its own API server").not_for_reference()];
 
 /// These have each kind, each way back, both installers, and an interruption with and without a second run.
-const DEFAULT_SEEDS: [u64; 8] = [1, 2, 9, 13, 15, 22, 25, 75];
+const DEFAULT_SEEDS: [u64; 9] = [1, 2, 9, 13, 15, 22, 25, 75, 174];
 /// A seed waits most of the time.
 const SEEDS_AT_ONCE: usize = 8;
 
