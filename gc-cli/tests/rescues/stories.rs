@@ -197,7 +197,7 @@ impl Story {
             Story::FailedSnapshot | Story::NoSnapshotClass
                 if world.application().get(server, "db").is_none() && CLAIM.list(server).len() == 2 => {}
             Story::FailedSnapshot | Story::NoSnapshotClass => {
-                world.check.violations.push("NotStopped: at the safe point".into())
+                world.check.violations.push("NotStopped: at the safe point".into());
             }
             Story::UnlistedPods if world.check.wiped.is_empty() => {
                 world.check.violations.push("NotDeleted: the finalizer has not run".into());

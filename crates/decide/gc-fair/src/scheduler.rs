@@ -208,7 +208,7 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
             Work::Read(target) => self.breaker.finish_read(target, permit.began_at, now, end),
             Work::Write(target) => self.breaker.finish_write(target, permit.began_at, now, end),
             Work::WriteSlot(target, _) => {
-                self.write_bulkhead.release(target, now.saturating_sub(permit.began_at))
+                self.write_bulkhead.release(target, now.saturating_sub(permit.began_at));
             }
             Work::Slow { .. } | Work::ManyOwners(_) => {
                 if let Some(slot) = permit.slot {

@@ -60,20 +60,8 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
                 "only the object comes back; unless its clean-up was skipped, its deletion destroys {what}"
             ),
         ),
-        ObjectFinding::FinalizerMayErase(finalizer) => {
-            let message = format!(
-                "its finalizer {finalizer} may have erased data while the disks were mounted, or outside the cluster; \
-                 check the data"
-            );
-            Remark::warning(Reason::FinalizerUnknown, message)
-        }
-        ObjectFinding::FinalizerUnknown(finalizer) => {
-            let message = format!(
-                "only the object comes back, not what its finalizer {finalizer} may remove outside the cluster; check \
-                 that it works"
-            );
-            Remark::note(Reason::FinalizerUnknown, message)
-        }
+        ObjectFinding::FinalizerMayErase(finalizer) => finalizer_may_erase(finalizer),
+        ObjectFinding::FinalizerUnknown(finalizer) => finalizer_unknown(finalizer),
         ObjectFinding::Lacks(prerequisite, keys) => lacks(*prerequisite, &list(keys)),
         ObjectFinding::OldUid { owner, paths, place } => old_uid(owner, paths, *place),
         ObjectFinding::Continued => {
@@ -112,6 +100,22 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
             Remark::routine(Reason::Amended, format!("the cluster has {verb} {}", list(fields)))
         }
     }
+}
+
+fn finalizer_may_erase(finalizer: &str) -> Remark {
+    let message = format!(
+        "its finalizer {finalizer} may have erased data while the disks were mounted, or outside the cluster; check \
+         the data"
+    );
+    Remark::warning(Reason::FinalizerUnknown, message)
+}
+
+fn finalizer_unknown(finalizer: &str) -> Remark {
+    let message = format!(
+        "only the object comes back, not what its finalizer {finalizer} may remove outside the cluster; check that it \
+         works"
+    );
+    Remark::note(Reason::FinalizerUnknown, message)
 }
 
 fn lacks(prerequisite: Prerequisite, names: &str) -> Remark {

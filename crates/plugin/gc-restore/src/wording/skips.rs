@@ -29,14 +29,7 @@ pub(super) fn skip(skip: &Skip, options: &Options) -> Remark {
             Remark::note(Reason::Recreated, format!("a controller makes new ones{advice}"))
         }
         Skip::PodOfJob => Remark::note(Reason::Recreated, "a restored Job makes new ones"),
-        Skip::ClaimLeftToOperator { volume, is_waiting } => {
-            let mut message = format!("its data is lost with {volume}; a new claim is left to its operator");
-            if *is_waiting {
-                message +=
-                    ", once you have deleted the present one, which waits for that volume, and its pods";
-            }
-            Remark::warning(Reason::VolumeLost, message)
-        }
+        Skip::ClaimLeftToOperator { volume, is_waiting } => claim_left_to_operator(volume, *is_waiting),
         Skip::OwnerSkipped { kind } => {
             Remark::note(Reason::OwnerSkipped, format!("owned by a {kind} that is skipped"))
         }
@@ -78,13 +71,7 @@ pub(super) fn skip(skip: &Skip, options: &Options) -> Remark {
             Reason::Snapshot,
             "would take a new snapshot instead of bringing back the old one",
         ),
-        Skip::SnapshotLost(copy) => {
-            let mut message = "does not come back, because its content is gone".to_owned();
-            if let Some(copy) = copy {
-                message += &format!("; if that was retained in time, your storage system still has {copy}");
-            }
-            Remark::warning(Reason::SnapshotLost, message)
-        }
+        Skip::SnapshotLost(copy) => snapshot_lost(copy.as_deref()),
         Skip::SnapshotInGroup => Remark::warning(
             Reason::Snapshot,
             "does not come back, because it belongs to a VolumeGroupSnapshot; its data goes with the group, unless the \
@@ -119,6 +106,22 @@ pub(super) fn skip(skip: &Skip, options: &Options) -> Remark {
             Remark::note(Reason::ReleaseChanged, message).warning_if(*has_only_records)
         }
     }
+}
+
+fn claim_left_to_operator(volume: &Key, is_waiting: bool) -> Remark {
+    let mut message = format!("its data is lost with {volume}; a new claim is left to its operator");
+    if is_waiting {
+        message += ", once you have deleted the present one, which waits for that volume, and its pods";
+    }
+    Remark::warning(Reason::VolumeLost, message)
+}
+
+fn snapshot_lost(copy: Option<&str>) -> Remark {
+    let mut message = "does not come back, because its content is gone".to_owned();
+    if let Some(copy) = copy {
+        message += &format!("; if that was retained in time, your storage system still has {copy}");
+    }
+    Remark::warning(Reason::SnapshotLost, message)
 }
 
 /// The command that creates a finished object.
