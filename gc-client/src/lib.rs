@@ -25,6 +25,7 @@ pub use http::rate_token::RateToken;
 pub use http::request_counts::RequestCounts;
 pub use http::{Client, Method, Request, Response, StatusCode, Stream};
 pub use limits::options::Options;
+pub use limits::seats::Seats;
 pub use limits::throttle::Seat;
 pub use login::config::Config;
 pub use login::kubectl_flags::KubectlFlags;

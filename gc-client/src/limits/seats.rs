@@ -25,7 +25,7 @@ const KINDS_MAX: usize = 10_000;
 
 /// The requests in flight, the line of those that wait, and the limit. `K` identifies a request.
 #[derive(Debug)]
-pub(crate) struct Seats<K> {
+pub struct Seats<K> {
     limit: Option<Limit>,
     taken: Vec<Seat<K>>,
     waiting: VecDeque<K>,
@@ -53,13 +53,15 @@ struct Rejections {
     counted_at: Duration,
 }
 
-impl<K: Clone + PartialEq> Seats<K> {
-    pub(crate) fn new() -> Seats<K> {
+impl<K> Default for Seats<K> {
+    fn default() -> Seats<K> {
         Seats { limit: None, taken: Vec::new(), waiting: VecDeque::new(), rejections: HashMap::new() }
     }
+}
 
+impl<K: Clone + PartialEq> Seats<K> {
     /// Gives `request` a seat if it is first in line and one is free. If not, it keeps its position in the line.
-    pub(crate) fn take(&mut self, request: &K, now: Duration) -> bool {
+    pub fn take(&mut self, request: &K, now: Duration) -> bool {
         let is_next = self.waiting.front().is_none_or(|first| first == request);
         if is_next && self.limit(now).is_none_or(|limit| self.in_flight(now) < limit.seats) {
             self.waiting.pop_front();
@@ -77,18 +79,19 @@ impl<K: Clone + PartialEq> Seats<K> {
     }
 
     /// Frees the seat of `request`, or its position in the line.
-    pub(crate) fn leave(&mut self, request: &K) {
+    pub fn leave(&mut self, request: &K) {
         self.taken.retain(|seat| seat.holder != *request);
         self.waiting.retain(|waiting| waiting != request);
     }
 
-    pub(crate) fn first_in_line(&self) -> Option<&K> {
+    /// The waiting request that gets the next seat.
+    pub fn first_in_line(&self) -> Option<&K> {
         self.waiting.front()
     }
 
     /// Records that the server has processed a request, with any result. The limit rises by one when as many requests
     /// as it allows have been processed.
-    pub(crate) fn served(&mut self, kind: &str, now: Duration) {
+    pub fn served(&mut self, kind: &str, now: Duration) {
         self.rejections.remove(kind);
         let Some(limit) = self.limit.as_mut().filter(|limit| limit.rejected_at + HELD_FOR <= now) else {
             return;
@@ -101,7 +104,7 @@ impl<K: Clone + PartialEq> Seats<K> {
     }
 
     /// Records that the server had no seat for `request`, and frees its seat here.
-    pub(crate) fn rejected(&mut self, request: &K, kind: &str, now: Duration) {
+    pub fn rejected(&mut self, request: &K, kind: &str, now: Duration) {
         self.leave(request);
         if self.count_rejection(kind, now) > REJECTED_SECONDS_MAX {
             return;
@@ -164,7 +167,7 @@ mod tests {
 
     /// Thirty requests were sent at the time 0. The server has served `accepted` of them, and rejected the others.
     fn after_burst(accepted: u32) -> Seats<u32> {
-        let mut seats = Seats::new();
+        let mut seats = Seats::default();
         assert!((0..30).all(|request| seats.take(&request, ms(0))));
         (accepted..30).for_each(|request| seats.rejected(&request, PODS, ms(0)));
         for request in 0..accepted {
@@ -209,7 +212,7 @@ mod tests {
 
     #[test]
     fn f1_always_rejected_kind_stops_limiting_others() {
-        let mut seats = Seats::new();
+        let mut seats = Seats::default();
         for second in 0..=12 {
             seats.rejected(&0, "GET secrets", ms(second * 1_000));
         }
@@ -223,7 +226,7 @@ mod tests {
     #[test]
     fn f5_steady_load_is_rarely_rejected() {
         for capacity in [1, 3, 10, 25] {
-            let mut seats = Seats::new();
+            let mut seats = Seats::default();
             let (mut served, mut late_rejections) = (0, 0);
             for now in (0..6_000).map(|step| ms(step * 10)) {
                 let mut sent = Vec::new();

@@ -39,7 +39,7 @@ pub struct Seat<'c> {
 
 impl Throttle {
     pub(crate) fn new() -> Throttle {
-        Throttle { seats: Mutex::new(Seats::new()), start: Instant::now() }
+        Throttle { seats: Mutex::default(), start: Instant::now() }
     }
 
     /// Blocks until this thread has a seat. Returns `None` as soon as `should_give_up` returns true.

@@ -18,6 +18,7 @@ use serde_json::json;
 
 use super::Mistake;
 use super::obstacles::Obstacles;
+use super::outages::Gateway;
 use super::stored_record::Stored;
 use super::truth::{COLLECTOR, Cause, EXPIRER, Truth, USER, Violation, server_ms};
 use crate::random::Random;
@@ -66,6 +67,10 @@ pub(super) struct Link {
     pub fault_permille: u32,
     pub faults: Random,
     pub obstacles: Obstacles,
+    /// Set during an outage in exact time.
+    pub gateway: Option<Gateway>,
+    /// Whether each 429 comes from API Priority and Fairness. Otherwise it comes from a webhook.
+    pub has_priority_levels: bool,
     /// The bug, if any, that is injected into the collector's client to test the simulation's checks.
     pub mistake: Option<Mistake>,
     /// How many requests the collector has sent.
@@ -129,6 +134,8 @@ impl Link {
             now: Duration::ZERO,
             fault_permille: 0,
             obstacles: Obstacles::default(),
+            gateway: None,
+            has_priority_levels: false,
             mistake: None,
             requests: 0,
             late: Vec::new(),

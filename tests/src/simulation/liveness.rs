@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use gc_api::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER};
 use gc_client::OwnerReference;
-use gc_graph::Uid;
+use gc_graph::{Graph, Uid};
 use hashbrown::HashSet;
 
 use super::collector::Collector;
@@ -123,10 +123,11 @@ fn check_deleting(truth: &Truth, object: &Object, held: &BTreeSet<&str>) -> Resu
 }
 
 fn check_graph(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
-    let graph = collector.state.graph();
+    let state = collector.state();
+    let graph = state.graph();
     graph.check_invariants().map_err(|problem| Violation::new(Check::Graph, problem))?;
     for object in truth.objects.values() {
-        if let Some(problem) = differs(collector, object) {
+        if let Some(problem) = differs(graph, object) {
             return Check::Graph.fail(format!("{}: {problem}", object.show()));
         }
     }
@@ -140,8 +141,8 @@ fn check_graph(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
     Ok(())
 }
 
-fn differs(collector: &Collector, object: &Object) -> Option<String> {
-    let Some(node) = collector.state.graph().get(&Uid::new(&object.meta.uid)) else {
+fn differs(graph: &Graph, object: &Object) -> Option<String> {
+    let Some(node) = graph.get(&Uid::new(&object.meta.uid)) else {
         return Some("not in the graph".into());
     };
     let meta = &object.meta;
@@ -175,7 +176,7 @@ fn differs(collector: &Collector, object: &Object) -> Option<String> {
 /// if all its dependents are being deleted. It may also remain if one of its dependents is malformed or has an owner
 /// that cannot be looked up.
 fn check_virtual(collector: &Collector, truth: &Truth) -> Result<(), Violation> {
-    for node in collector.state.graph().nodes().filter(|node| node.is_virtual()) {
+    for node in collector.state().graph().nodes().filter(|node| node.is_virtual()) {
         let uid = node.uid().to_string();
         let is_unresolvable = |o: &Object| o.is_malformed || has_unknown_owner(truth, o);
         let mut namers = truth.objects.values().filter(|o| o.names(&uid));

@@ -82,7 +82,13 @@
 //! One seed in four also runs the controllers of gc-protection, afterwards and on a server of their own. The module
 //! `in_use` describes their checks.
 //!
+//! # Outages
+//!
+//! [`run_outage`] plays one [`Outage`] with the same collector and the same checks, and measures its time and its requests.
+//!
 //! # Limits of the simulation
+//!
+//! The client has no rate limit, and a round of searches rules out no kind.
 //!
 //! A server may return a spurious 404 for an existing object, but only once per object, and only after the collector
 //! has observed the object. A stale watch cache answers only reads with `resourceVersion=0`; other reads are quorum
@@ -128,6 +134,7 @@ mod link;
 mod liveness;
 mod malformed;
 mod obstacles;
+mod outages;
 mod reader;
 mod record;
 mod shrink;
@@ -147,6 +154,7 @@ use std::time::Duration;
 pub use checks::{Check, Violation};
 pub use deletion::{Consequences, Deletion};
 pub use known::{KNOWN, Known, VARIABLE, edited};
+pub use outages::{Cost, Fault, Outage};
 pub use shrink::shrink;
 use world::World;
 
@@ -276,6 +284,15 @@ pub type Trace<'t> = &'t mut dyn FnMut(&str);
 /// The first failed check.
 pub fn run(seed: u64, options: &Options) -> Result<Report, Box<Failure>> {
     run_traced(seed, options, None)
+}
+
+/// Plays an outage. `seed` decides the order of simultaneous events, and which requests are rejected.
+///
+/// # Errors
+///
+/// The first failed check.
+pub fn run_outage(seed: u64, outage: &Outage) -> Result<Cost, Violation> {
+    World::new(seed, &Options::default(), None).play_outage(outage)
 }
 
 /// Like [`run`], with a trace of every step.

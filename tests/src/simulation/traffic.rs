@@ -1,5 +1,7 @@
 //! The requests and replies of an attempt that are on their way.
 
+use std::time::Duration;
+
 use gc_api::{PatchedField, Reply, Request};
 
 use super::link::{CUT, Link, text};
@@ -17,20 +19,19 @@ pub(super) enum Traffic {
 }
 
 impl Traffic {
-    /// Sends a request. As in gc-daemon, a write fails while `GraphBuilder::is_collecting` is false (S7).
+    /// Sends a request. Also returns the time until its next step. Only a [`Link::gateway`] delays it, or lets it time out.
     ///
     /// During an outage, the request fails at once, except that reads hang if `Link::keeps_reads` is set. Writes never
     /// hang here, although they can with a real server; see docs/gaps.md.
-    pub(super) fn send(request: Request, is_collecting: bool, link: &mut Link) -> Traffic {
+    pub(super) fn send(request: Request, timeout: Duration, link: &mut Link) -> (Traffic, Duration) {
         let is_read = matches!(request, Request::Read(_));
-        if !is_read && !is_collecting {
-            return Traffic::Back(Reply::Failed("nothing is written while no attempt may begin".into()));
-        }
         if link.is_away() && !(is_read && link.keeps_reads) {
             link.requests += 1;
-            return Traffic::Back(Reply::Failed(CUT.into()));
+            return (Traffic::Back(Reply::Failed(CUT.into())), Duration::ZERO);
         }
-        Traffic::Sent(request)
+        let met = link.gateway.as_mut().map(|gateway| gateway.meet(!is_read, timeout, link.now));
+        let (delay, failure) = met.unwrap_or_default();
+        (failure.map_or(Traffic::Sent(request), Traffic::Back), delay)
     }
 
     /// Passes the request that is on its way, if any, to the server. Returns a description for the trace. `since` is

@@ -44,7 +44,9 @@ fn lower_layers_do_not_know_the_daemon() {
         let allowed = match name {
             "gc-graph" | "gc-queue" | "gc-owners" => Vec::new(),
             "gc-client" | "gc-fixtures" => vec!["gc-api"],
-            "gc-tests" => [&pure[..], &["gc-client", "gc-fixtures", "gc-queue", "gc-threads"]].concat(),
+            "gc-tests" => {
+                [&pure[..], &["gc-client", "gc-fixtures", "gc-queue", "gc-threads", "gc-workers"]].concat()
+            }
             "playground" => vec!["gc-client", "gc-graph", "gc-tests"],
             _ if package.is_pure() => pure.clone(),
             _ if package.is_product() => continue,

@@ -28,7 +28,7 @@ const BACK_OFF_AFTER_RECOVERY: Duration = Duration::from_secs(10);
 /// that began to fail last is a *probe*, and each object that recovers brings two more.
 #[derive(Clone, Debug)]
 pub struct FailedWrites<T> {
-    resources: HashMap<u64, Lines<T>>,
+    resources: BTreeMap<u64, Lines<T>>,
     objects: HashMap<T, Failure>,
     /// Grows with each rank that is given out.
     rank: i64,
@@ -70,7 +70,7 @@ struct Probe<T> {
 
 impl<T> Default for FailedWrites<T> {
     fn default() -> Self {
-        FailedWrites { resources: HashMap::new(), objects: HashMap::new(), rank: 0 }
+        FailedWrites { resources: BTreeMap::new(), objects: HashMap::new(), rank: 0 }
     }
 }
 
@@ -113,6 +113,11 @@ impl<T: Clone + Eq + Hash> FailedWrites<T> {
         let share = (1.0 / self.objects.len() as f64).midpoint(1.0 / sharers);
         let retries_between = (1.0 / share - BURST_OBJECTS).max(0.0);
         RETRY_SPACING.mul_f64(retries_between)
+    }
+
+    /// When [`FailedWrites::due_probes`] may next return an object.
+    pub fn next_probe_at(&self) -> Option<Duration> {
+        self.resources.values().filter_map(|lines| Some(lines.probe.as_ref()?.due_at)).min()
     }
 
     /// The probes to try now. Their pauses double until they are as long as a turn. Call this once a second.

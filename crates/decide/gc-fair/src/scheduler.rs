@@ -5,6 +5,7 @@
 //! | Work | Mechanism | If it may not start |
 //! |---|---|---|
 //! | A read | The [`CircuitBreaker`] of its resource | The worker waits while the resource answers. Otherwise the object is postponed. |
+//! | The read of an owner | Single flight: one worker reads it for all | The worker waits for the result. If that is late, the object is postponed. |
 //! | A write | None. The circuit breaker only learns how it has ended. | |
 //! | The slot for a write of a delete attempt | The [`WriteBulkhead`] | The worker waits for 100 ms. Then the object waits until a slot is free. |
 //! | Work that can occupy a worker for long | The [`Bulkheads`] of its [`Class`] | The object is postponed. |
@@ -22,13 +23,12 @@
 //! probe ([`Scheduler::due_probes`]). Once a request is admitted, only the limits of gc-client can delay it.
 
 use std::hash::Hash;
-use std::sync::Arc;
 use std::time::Duration;
 
 use gc_api::{ApiResource, Target};
 use hashbrown::HashMap;
 
-use crate::breaker::{Admission, CircuitBreaker, RequestEnd};
+use crate::breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
 use crate::bulkheads::{Bulkheads, Slot};
 use crate::ending::{Ending, Failure};
 use crate::failed_writes::FailedWrites;
@@ -51,6 +51,8 @@ const FAILURE_AGE_MAX: Duration = Duration::from_secs(1_200);
 #[derive(Clone, Debug)]
 pub struct Scheduler<T> {
     breaker: CircuitBreaker,
+    /// The owners that a worker reads for all, each with the time at which it began.
+    owner_reads: Vec<(Target, Duration)>,
     bulkheads: Bulkheads<u64>,
     write_bulkhead: WriteBulkhead<T>,
     failed_deletes: FailedWrites<T>,
@@ -74,6 +76,9 @@ pub enum Job {
 pub enum Work<'a, T> {
     /// A GET.
     Read(&'a Target),
+    /// The time from the decision to read an owner until the result is in the state. An owner's dependents are queued
+    /// together, so several workers need it at once. One that has had to wait looks into the state before it reads.
+    OwnerRead(Target),
     /// A DELETE or a patch.
     Write(&'a Target),
     /// The slot that the delete attempt of an object holds around each [`Work::Write`].
@@ -118,6 +123,7 @@ pub struct Permit {
     pub timeout: Duration,
     began_at: Duration,
     slot: Option<Slot>,
+    is_awaited: bool,
 }
 
 /// What follows an attempt.
@@ -152,6 +158,7 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
         bulkheads.cap(Class::ReleaseThread, release_threads_max);
         Scheduler {
             breaker: CircuitBreaker::new(workers),
+            owner_reads: Vec::new(),
             bulkheads,
             write_bulkhead: WriteBulkhead::new(workers),
             failed_deletes: FailedWrites::default(),
@@ -164,6 +171,7 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
     pub fn admit(&mut self, work: &Work<'_, T>, asked_at: Duration, now: Duration) -> Decision {
         match *work {
             Work::Read(target) => self.admit_read(target, now),
+            Work::OwnerRead(ref owner) => self.admit_owner_read(owner, asked_at, now),
             Work::Write(_) => Decision::Start(Permit { timeout: WRITE_TIMEOUT, ..Permit::new(now) }),
             Work::WriteSlot(target, object) => self.admit_write(target, object, asked_at, now),
             Work::Slow { class, namespace, name } => {
@@ -190,6 +198,24 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
         }
     }
 
+    fn admit_owner_read(&mut self, owner: &Target, asked_at: Duration, now: Duration) -> Decision {
+        // A worker waits for one read only, or those that keep arriving could starve it.
+        let running = self.owner_reads.iter().find(|(read, began_at)| read == owner && *began_at <= asked_at);
+        let Some(&(_, began_at)) = running else {
+            let is_awaited = asked_at == now;
+            if is_awaited {
+                self.owner_reads.push((owner.clone(), now));
+            }
+            return Decision::Start(Permit { is_awaited, ..Permit::new(now) });
+        };
+        let late_at = began_at + LATE_AFTER;
+        if now < late_at {
+            return Decision::Wait(late_at - now);
+        }
+        let (delay, should_warn) = self.breaker.postpone(&owner.resource, now);
+        Decision::Postpone(Postponement { delay, should_warn })
+    }
+
     fn admit_write(&mut self, target: &Target, object: &T, asked_at: Duration, now: Duration) -> Decision {
         if self.write_bulkhead.take(target) {
             return Decision::Start(Permit::new(now));
@@ -206,6 +232,9 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
     pub fn finish(&mut self, work: &Work<'_, T>, permit: Permit, end: RequestEnd, now: Duration) {
         match *work {
             Work::Read(target) => self.breaker.finish_read(target, permit.began_at, now, end),
+            Work::OwnerRead(ref owner) => {
+                self.owner_reads.retain(|(read, _)| !(permit.is_awaited && read == owner));
+            }
             Work::Write(target) => self.breaker.finish_write(target, permit.began_at, now, end),
             Work::WriteSlot(target, _) => {
                 self.write_bulkhead.release(target, now.saturating_sub(permit.began_at));
@@ -221,12 +250,6 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
     /// Whether the holder of a short slot must give it up, because other namespaces wait.
     pub fn must_yield(&self, permit: Permit, now: Duration) -> bool {
         permit.slot.is_some_and(|slot| self.bulkheads.must_yield(slot, now))
-    }
-
-    /// Postpones an attempt that has waited in vain for another worker's read of an owner in `resource`.
-    pub fn postpone_behind_read(&mut self, resource: &Arc<ApiResource>, now: Duration) -> Postponement {
-        let (delay, should_warn) = self.breaker.postpone(resource, now);
-        Postponement { delay, should_warn }
     }
 
     /// Whether several namespaces wait for reads of `resource`. The caller then has to wake all waiting workers, because
@@ -278,6 +301,11 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
         self.failed_writes(job).due_probes(now)
     }
 
+    /// When [`Scheduler::due_probes`] may next return an object.
+    pub fn next_probe_at(&self) -> Option<Duration> {
+        [&self.failed_deletes, &self.failed_orphans].into_iter().filter_map(FailedWrites::next_probe_at).min()
+    }
+
     /// An object of the delete queue that has waited for the slot of a write, if one is free now.
     pub fn next_blocked_write(&mut self) -> Option<T> {
         self.write_bulkhead.next_waiting()
@@ -309,6 +337,17 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
     }
 }
 
+impl<T> Work<'_, T> {
+    /// The object that is read or changed.
+    pub fn target(&self) -> Option<&Target> {
+        match self {
+            Work::Read(target) | Work::Write(target) | Work::WriteSlot(target, _) => Some(target),
+            Work::OwnerRead(target) => Some(target),
+            Work::Slow { .. } | Work::ManyOwners(_) => None,
+        }
+    }
+}
+
 impl Decision {
     fn of_slot(slot: Result<Slot, Duration>, now: Duration) -> Decision {
         match slot {
@@ -320,7 +359,12 @@ impl Decision {
 
 impl Permit {
     fn new(now: Duration) -> Permit {
-        Permit { timeout: Duration::MAX, began_at: now, slot: None }
+        Permit { timeout: Duration::MAX, began_at: now, slot: None, is_awaited: false }
+    }
+
+    /// Whether other workers may wait for the end of this [`Work::OwnerRead`].
+    pub fn is_awaited(self) -> bool {
+        self.is_awaited
     }
 
     /// Whether it has a short slot whose time is over.

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use gc_api::{Outcome, Target, Why};
-use gc_fair::{Decision, Ending, Job, NextRun, RequestEnd, Schedule, Scheduler, Work, WriteGroup};
+use gc_fair::{
+    Decision, Ending, Job, LATE_AFTER, NextRun, RequestEnd, Schedule, Scheduler, Work, WriteGroup,
+};
 
 const NOW: Duration = Duration::ZERO;
 const SECOND: Duration = Duration::from_secs(1);
@@ -87,4 +89,28 @@ fn f1_broken_resource_postpones_reads_but_no_writes() {
     assert!(matches!(scheduler.admit(&read, timed_out, timed_out), Decision::Postpone(_)));
     assert!(matches!(scheduler.admit(&Work::Write(&target), timed_out, timed_out), Decision::Start(_)));
     assert_eq!(scheduler.broken_resources(timed_out), 1);
+}
+
+#[test]
+fn d15_concurrent_reads_of_one_owner_are_shared() {
+    let mut scheduler = Scheduler::<u32>::new(20, 80);
+    let read = Work::OwnerRead(pod());
+    let other = Work::OwnerRead(Target { name: "other".into(), ..pod() });
+    let Decision::Start(permit) = scheduler.admit(&read, NOW, NOW) else { panic!("nobody reads it yet") };
+    assert!(matches!(scheduler.admit(&other, NOW, NOW), Decision::Start(_)));
+    assert_eq!(scheduler.admit(&read, NOW, NOW), Decision::Wait(LATE_AFTER));
+
+    let ended_at = LATE_AFTER / 2;
+    scheduler.finish(&read, permit, RequestEnd::Answered, ended_at);
+    assert!(matches!(scheduler.admit(&read, ended_at, ended_at), Decision::Start(it) if it.is_awaited()));
+    let after_waiting = scheduler.admit(&read, NOW, ended_at);
+    assert!(matches!(after_waiting, Decision::Start(it) if !it.is_awaited()), "it waits for no second read");
+}
+
+#[test]
+fn f1_hanging_read_does_not_block_other_workers() {
+    let mut scheduler = Scheduler::<u32>::new(20, 80);
+    let read = Work::OwnerRead(pod());
+    scheduler.admit(&read, NOW, NOW);
+    assert!(matches!(scheduler.admit(&read, NOW, LATE_AFTER), Decision::Postpone(_)));
 }

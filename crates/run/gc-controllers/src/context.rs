@@ -60,11 +60,6 @@ impl Context {
         self.is_stopping.load(Ordering::SeqCst)
     }
 
-    /// Whether the request goes to the API server. The writes of a dry run do not.
-    pub(crate) fn reaches_server(&self, request: &Request) -> bool {
-        matches!(request, Request::Read(_)) || !self.is_dry_run()
-    }
-
     pub(crate) fn is_dry_run(&self) -> bool {
         self.writer.is_none()
     }

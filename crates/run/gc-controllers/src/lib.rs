@@ -7,7 +7,6 @@
 //! queues.
 
 mod account;
-mod admission;
 mod answer;
 mod backlog;
 mod clock;
@@ -20,14 +19,12 @@ mod event_loop;
 mod held_annotation;
 mod leader_election;
 mod namespaces;
-mod not_sent;
 pub mod open_files;
 mod orphan_record;
 mod pause;
 mod protection;
 mod request_report;
 mod retention;
-mod scheduler;
 mod scheduling;
 mod searches;
 mod send;

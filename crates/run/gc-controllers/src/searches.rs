@@ -24,9 +24,6 @@ use lists::{Found, RoundResult, SHARED_OBJECTS_MAX};
 /// The retry delay for the owners of a search whose thread could not be started or panicked.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// The search status of an owner that a worker takes from the queue.
-pub(crate) type Owner = SearchStatus<Box<OrphanAttempt>>;
-
 /// Runs each round and each search on its own thread. Clones share the same schedule.
 #[derive(Clone, Debug)]
 pub(crate) struct Searches {
@@ -60,7 +57,7 @@ impl Searches {
     }
 
     /// Returns the owner's search status, with its parked attempt if the search has ended.
-    pub(crate) fn take(&self, uid: &Uid) -> Owner {
+    pub(crate) fn take(&self, uid: &Uid) -> SearchStatus<Box<OrphanAttempt>> {
         lock(&self.waiting.0).take(uid, self.start.elapsed())
     }
 

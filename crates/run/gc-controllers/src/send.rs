@@ -8,8 +8,8 @@
 //! | The API server is lost or restored, which voids the evidence | The pause, in [`send_unless_paused`] |
 //! | Another instance becomes the leader | [`leader_writer`] |
 //!
-//! The age of the evidence is not checked again. [`admit`] only delays or refuses a request, and [`report_request`] only
-//! observes it. No request is retried.
+//! The age of the evidence is not checked again. gc-workers only delays or refuses a request, and [`report_request`]
+//! only observes it. No request is retried.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,14 +21,11 @@ use gc_core::Reason;
 use gc_fair::RequestEnd;
 use gc_protection::{Change, Write};
 
-use crate::admission::admit;
 use crate::answer::Answer;
 use crate::context::Context;
 use crate::leader_election::Leadership;
-use crate::not_sent::NotSent;
 use crate::pause::Pause;
 use crate::request_report::report_request;
-use crate::scheduler::SharedScheduler;
 
 /// Creates the writer for [`Context::writer`]. It refuses each write unless this instance is the leader, and checks
 /// this after all waits, directly before it sends the request.
@@ -40,29 +37,21 @@ pub fn leader_writer(client: &Client, leadership: &Arc<Leadership>) -> Writer {
 }
 
 /// Sends a request of the garbage collector, unless it is a write and the workers are paused by now (S7).
-///
-/// # Errors
-///
-/// The reason why the request was not sent. The attempt must end, and a later one decides again.
 pub(crate) fn send_unless_paused(
     context: &Context,
-    scheduler: &SharedScheduler,
     pause: &Pause,
     request: &Request,
     reason: Reason<'_>,
     parts: Parts<'_>,
-) -> Result<Reply, NotSent> {
+    timeout: Duration,
+) -> Option<(Reply, RequestEnd)> {
     let is_write = !matches!(request, Request::Read(_));
-    let admitted = admit(context, scheduler, request)?;
     // The event loop pauses the workers when it has lost the API server, or when the server's data was restored. That
     // may have happened since the decision.
     if is_write && pause.is_paused() {
-        admitted.finish(RequestEnd::NotSent);
-        return Err(NotSent::Paused);
+        return None;
     }
-    let (reply, end) = send(context, request, reason, parts, admitted.response_timeout());
-    admitted.finish(end);
-    Ok(reply)
+    Some(send(context, request, reason, parts, timeout))
 }
 
 /// Sends a request at once. The TTL controllers and the namespace controller call this directly, because they decide

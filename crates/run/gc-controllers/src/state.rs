@@ -4,9 +4,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use gc_core::State;
-use gc_fair::{BACK_OFF_MAX, BACK_OFF_MIN};
 use gc_graph::Uid;
-use gc_queue::{Config, Limit, Queue, RateLimiter, TokenBucket};
+use gc_queue::{Config, Queue};
 use gc_telemetry::failures::Failures;
 use gc_telemetry::health::Health;
 use gc_telemetry::journal::SharedJournal;
@@ -46,7 +45,7 @@ impl ControllerState {
             to_delete: queue(),
             to_orphan: queue(),
             namespaces: Queue::default(),
-            scheduling: Arc::new(Scheduling::new(settings)),
+            scheduling: Arc::new(Scheduling::new(settings, start)),
             start,
             reports: Reports { health, failures: Arc::default(), changes: Arc::default() },
         };
@@ -70,13 +69,6 @@ impl ControllerState {
     }
 }
 
-/// Creates a queue with client-go's rate limits for controllers: an exponential back-off per object, and a token bucket
-/// for the whole queue.
 fn queue() -> Queue<Uid> {
-    let back_off = Limit::Exponential { base: BACK_OFF_MIN, max: BACK_OFF_MAX };
-    let limit = Limit::MaxOf(vec![back_off, Limit::TokenBucket(TokenBucket::per_second(10, 100))]);
-    // A watch event can requeue an object before its back-off ends. Such an early retry must not lengthen the back-off,
-    // or a tenant could delay the object by causing many events (F2).
-    let rate_limiter = RateLimiter::new(limit).ignoring_early_retries().refilling_empty_flows();
-    Queue::new(Config { rate_limiter, ..Config::default() })
+    Queue::new(Config { rate_limiter: gc_workers::rate_limiter(), ..Config::default() })
 }

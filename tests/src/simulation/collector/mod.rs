@@ -1,26 +1,31 @@
 //! A single-threaded garbage collector, which runs the work of gc-daemon's threads one step at a time.
 //!
-//! The decisions (gc-core), the graph, the graph builder (`gc_core::watches`), the queues, the schedule of discovery
-//! and the list-and-watch logic are the real code. Only the code that runs them in threads is replaced.
+//! The decisions (gc-core), the graph, the graph builder (`gc_core::watches`), the queues, the workers (gc-workers), their
+//! scheduler (gc-fair), the client's limit on requests in flight, the schedule of discovery and the list-and-watch logic
+//! are the real code. Only the code that runs them in threads is replaced.
 
+mod host;
 pub(super) mod worker;
 
 use std::collections::VecDeque;
 use std::rc::Rc;
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
-use gc_api::{Finding, MetaBatch, Outcome};
+use gc_api::{Finding, MetaBatch};
 use gc_client::{ApiResource, Discovery, Error, MetaRef, ReflectorOptions, WatchEvent};
-use gc_core::State;
 use gc_core::orphan_record::RecordEvent;
 use gc_core::recording::{Entry, Line, Replay, Start};
 use gc_core::watches::{DiscoveryResult, GraphBuilder, MonitorId, Notice, Output, Schedule};
+use gc_core::{DependentSearch, State};
+use gc_fair::Job;
 use gc_graph::fixture::print;
-use gc_graph::{Coordinate, Effect, Uid};
-use gc_queue::WorkQueue;
-use hashbrown::HashSet;
+use gc_graph::{Coordinate, Uid};
+use gc_workers::{Host, Mode};
+use hashbrown::{HashMap, HashSet};
 
-use self::worker::Worker;
+use self::host::Process;
+use self::worker::{History, Worker};
 use super::kinds::JOB;
 use super::left_alone::LeftAlone;
 use super::link::{Link, text};
@@ -33,12 +38,17 @@ use super::ttl::TtlController;
 /// they serialize the collector's state and continue with the deserialized copy.
 const RECORDED_SEEDS: u64 = 8;
 
+/// The period of the event loop's timer in gc-daemon.
+const TICK: Duration = Duration::from_secs(1);
+
 /// The configuration of the collector.
 #[derive(Clone, Debug)]
 pub(super) struct Setup {
     pub seed: u64,
-    pub delete_workers: u32,
-    pub orphan_workers: u32,
+    /// The value of `--concurrent-gc-syncs`.
+    pub concurrent_syncs: usize,
+    /// The job of each worker.
+    pub workers: Vec<Job>,
     pub reflector: ReflectorOptions,
     /// The group and name of each resource that is not watched, to keep simulations short.
     pub ignored: HashSet<(String, String)>,
@@ -49,10 +59,8 @@ pub(super) struct Setup {
 }
 
 pub(super) struct Collector {
-    pub state: State,
+    pub process: Arc<Process>,
     pub builder: GraphBuilder,
-    pub to_delete: WorkQueue<Uid>,
-    pub to_orphan: WorkQueue<Uid>,
     /// One reader (a simulated reflector) per watched resource, in the order in which the watches were started.
     pub readers: Vec<Reader>,
     pub findings: VecDeque<Finding>,
@@ -66,6 +74,11 @@ pub(super) struct Collector {
     pub next_discovery: Duration,
     /// When discovery last ran, successfully or not.
     pub last_discovery: Duration,
+    /// When to ask for the next search. `None` if no owner waits for one.
+    pub next_search: Option<Duration>,
+    /// The attempts that wait for a search.
+    parked: HashMap<Uid, History>,
+    was_collecting: bool,
     schedule: Schedule,
     answer: Option<Result<Rc<Discovery>, Error>>,
     runs: u64,
@@ -75,22 +88,24 @@ pub(super) struct Collector {
 
 impl Collector {
     pub(super) fn start(setup: &Setup, now: Duration) -> Collector {
-        let deleters = (0..setup.delete_workers).map(|_| Worker { is_orphan: false, job: None });
-        let orphaners = (0..setup.orphan_workers).map(|_| Worker { is_orphan: true, job: None });
+        // With a rate limit, each attempt begins with a trial step.
+        let mode = Mode { is_rate_limited: setup.seed.is_multiple_of(3), ..Mode::default() };
+        let state = State::new(setup.core.clone());
         Collector {
-            state: State::new(setup.core.clone()),
+            process: Arc::new(Process::new(state, setup.concurrent_syncs, setup.workers.len(), mode)),
             builder: GraphBuilder::new(setup.ignored.clone()),
-            to_delete: WorkQueue::default(),
-            to_orphan: WorkQueue::default(),
             readers: Vec::new(),
             findings: VecDeque::new(),
-            workers: deleters.chain(orphaners).collect(),
+            workers: setup.workers.iter().map(|&job| Worker { job, attempt: None }).collect(),
             left_alone: LeftAlone::default(),
             keeper: Keeper::default(),
             is_closing: false,
             expirer: if setup.has_jobs { TtlController::new(now) } else { None },
             next_discovery: now,
             last_discovery: now,
+            next_search: None,
+            parked: HashMap::new(),
+            was_collecting: false,
             schedule: Schedule::default(),
             answer: None,
             runs: 0,
@@ -99,9 +114,19 @@ impl Collector {
         }
     }
 
+    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+        self.process.state()
+    }
+
+    /// Sets the clock of the state and of the workers. Call this before each step.
+    pub(super) fn set_now(&self, now: Duration) {
+        self.process.parts().now = now;
+    }
+
     /// Makes this instance the leader.
     pub(super) fn elect(&mut self, link: &mut Link) {
-        self.state.unfinished(&mut self.out.effects);
+        self.set_now(link.now);
+        self.process.state().unfinished(&mut self.out.effects);
         self.apply_record_event(&RecordEvent::Elected { capacity: self.setup.record_capacity }, link);
         if self.setup.record_capacity == 0 {
             link.truth.older_builds.insert(link.truth.life);
@@ -109,8 +134,8 @@ impl Collector {
     }
 
     pub(super) fn apply_record_event(&mut self, event: &RecordEvent, link: &mut Link) -> String {
-        self.state.set_now(link.now);
-        self.state.apply_record_event(event, &mut self.out.effects);
+        self.set_now(link.now);
+        self.process.state().apply_record_event(event, &mut self.out.effects);
         let text = match event {
             RecordEvent::Swept(sweep) => text!(link, "swept, {} lists have failed", sweep.unfinished().len()),
             event => text!(link, "{event:?}"),
@@ -121,28 +146,24 @@ impl Collector {
     /// Ends the connections of the requests that are on their way. The requests may still arrive.
     pub(super) fn cut_requests(&mut self, link: &mut Link) {
         link.late_records.extend(self.keeper.cut());
-        for job in self.workers.iter_mut().filter_map(|worker| worker.job.as_mut()) {
-            let since = job.since;
+        self.for_each_request(|traffic, since| {
             let life = link.truth.life;
-            for traffic in job.all_traffic() {
-                link.late
-                    .extend(traffic.sent().map(|request| (request.clone(), Cause::of(request, since, life))));
-                traffic.fail_in_flight(false);
-            }
-        }
+            link.late
+                .extend(traffic.sent().map(|request| (request.clone(), Cause::of(request, since, life))));
+            traffic.fail_in_flight(false);
+        });
     }
 
     /// Applies the graph builder's effects and notices. Returns a description for the trace.
     fn carry_out(&mut self, link: &mut Link) -> String {
         let mut text = String::new();
-        for effect in std::mem::take(&mut self.out.effects) {
+        gc_workers::queue_effects(&*self.process, &self.out.effects);
+        for effect in self.out.effects.drain(..) {
             text += &text!(link, "; {effect}");
-            match effect {
-                Effect::AttemptToDelete(uid) => _ = self.to_delete.add(link.now, uid),
-                Effect::AttemptToOrphan(uid) => _ = self.to_orphan.add(link.now, uid),
-                Effect::AttemptToDeleteRateLimited(uid) => _ = self.to_delete.add_rate_limited(link.now, uid),
-                Effect::InvalidOwnerReference(_) | Effect::Absent(_) => {}
-            }
+        }
+        let is_collecting = self.builder.is_collecting();
+        if !std::mem::replace(&mut self.was_collecting, is_collecting) && is_collecting {
+            self.process.scheduler().reset_breaker();
         }
         for notice in std::mem::take(&mut self.out.notices) {
             match notice {
@@ -206,12 +227,11 @@ impl Collector {
     pub(super) fn deliver(&mut self, at: usize, link: &mut Link) -> String {
         let Some((received, is_valid)) = self.readers[at].next_change() else { return String::new() };
         let Received { monitor, event, at: received_at } = received;
-        self.state.set_now(link.now);
         if let (true, WatchEvent::Listed(objects) | WatchEvent::Applied(objects)) = (is_valid, &event) {
             objects.for_each(|meta| link.truth.note_shown(meta.uid, meta.resource_version));
         }
         if let WatchEvent::Listed(objects) | WatchEvent::Applied(objects) = &event {
-            objects.for_each(|meta| self.left_alone.note_shown(self.state.graph(), &meta));
+            objects.for_each(|meta| self.left_alone.note_shown(self.process.state().graph(), &meta));
         }
         if let (true, WatchEvent::Deleted(objects)) = (is_valid, &event) {
             objects.for_each(|meta| {
@@ -227,7 +247,14 @@ impl Collector {
             expirer.handle_event(link, &event);
         }
         let text = text!(link, "{}", describe(&event));
-        self.builder.handle_event(&mut self.state, link.now, received_at, monitor, &event, &mut self.out);
+        self.builder.handle_event(
+            &mut self.process.state(),
+            link.now,
+            received_at,
+            monitor,
+            &event,
+            &mut self.out,
+        );
         text + &self.carry_out(link)
     }
 
@@ -235,12 +262,11 @@ impl Collector {
     /// owner is absent.
     pub(super) fn take_finding(&mut self, link: &mut Link) -> String {
         let Some(finding) = self.findings.pop_front() else { return String::new() };
-        self.state.set_now(link.now);
         let text = match &finding {
             Finding::Absent(coordinate, _) => text!(link, "absent {}", show_coordinate(coordinate)),
             Finding::Impossible(coordinate) => text!(link, "impossible {}", show_coordinate(coordinate)),
         };
-        self.state.apply(&finding, &mut self.out.effects);
+        self.process.state().apply(&finding, &mut self.out.effects);
         text + &self.carry_out(link)
     }
 
@@ -277,47 +303,60 @@ impl Collector {
         let Some(Ok(discovery)) = self.answer.take() else {
             return "failed: nothing changes".into();
         };
-        self.state.set_now(link.now);
         if self.setup.seed.is_multiple_of(RECORDED_SEEDS) {
-            let restored = recorded(&self.state, &self.builder);
+            let restored = recorded(&self.state(), &self.builder);
             assert!(restored.is_some(), "the state cannot be recorded");
-            restored.into_iter().for_each(|restored| (self.state, self.builder) = restored);
+            restored.into_iter().for_each(|restored| (*self.process.state(), self.builder) = restored);
         }
-        self.builder.discovered(&mut self.state, link.now, &discovery, &mut self.out);
+        self.builder.discovered(&mut self.process.state(), link.now, &discovery, &mut self.out);
         let text = self.carry_out(link);
         text!(link, "{} watches{text}", self.readers.len())
     }
 
     /// Starts garbage collection if the wait for the initial lists has timed out (S4).
     pub(super) fn wake(&mut self, link: &mut Link) -> String {
-        self.state.set_now(link.now);
-        self.state.prune_late_dependents();
+        self.process.state().prune_late_dependents();
         self.builder.first_lists_due(link.now, &mut self.out);
         self.carry_out(link)
     }
 
     /// The dependents of `owner` that the watches have shown, and that may be written to.
     fn known_dependents(&self, owner: &Uid) -> Vec<Uid> {
-        let dependents = self.state.graph().get(owner).into_iter().flat_map(|it| it.dependents());
+        let state = self.state();
+        let dependents = state.graph().get(owner).into_iter().flat_map(|it| it.dependents());
         dependents.filter(|it| !it.is_malformed()).map(|it| it.uid()).collect()
     }
 
-    /// Handles the outcome of an attempt, like a worker of gc-daemon.
-    pub(super) fn settle(&mut self, now: Duration, uid: &Uid, is_orphan: bool, outcome: Outcome) {
-        let queue = if is_orphan { &mut self.to_orphan } else { &mut self.to_delete };
-        match &outcome {
-            Outcome::Retry(_) => _ = queue.add_rate_limited(now, uid.clone()),
-            Outcome::RetryAfter(delay, _) => _ = queue.add_after(now, uid.clone(), *delay),
-            Outcome::Forget(_) | Outcome::Enqueue(_) | Outcome::Found(_) | Outcome::WaitForKind { .. } => {
-                queue.forget(uid);
-            }
+    /// When the event loop's timer next has a probe to queue.
+    pub(super) fn next_probe(&self) -> Option<Duration> {
+        self.process.scheduler().next_probe_at().map(|at| Duration::from_secs(at.as_secs()) + TICK)
+    }
+
+    /// Runs the next search for dependents that the schedule allows.
+    pub(super) fn search(&mut self, link: &mut Link) -> Result<String, Violation> {
+        let (parts, now) = (&mut *self.process.parts(), link.now);
+        if parts.searches.start_round(now).is_some() {
+            parts.searches.end_round(&HashSet::new(), 0, now);
         }
-        queue.done(now, uid);
-        match outcome {
-            Outcome::Found(finding) => self.findings.push_back(finding),
-            Outcome::Enqueue(uids) => uids.into_iter().for_each(|uid| _ = self.to_delete.add(now, uid)),
-            _ => {}
+        let Some(search) = parts.searches.start(usize::MAX, now) else {
+            self.next_search = (0 < parts.searches.waiting_len()).then_some(now + TICK);
+            return Ok("none may start".into());
+        };
+        let mut found = Vec::new();
+        for owner in &search.owners {
+            let (namespace, resources) = (search.namespace.clone(), search.resources.clone());
+            found.push(link.search(&DependentSearch { owner: owner.clone(), namespace, resources })?);
+            parts.to_orphan.add(now, owner.clone());
         }
+        let text = text!(link, "{found:?}");
+        let mut found: HashMap<_, _> = search.owners.iter().zip(found).collect();
+        parts.searches.end(&search, now, |owner, attempt| {
+            let found = found.remove(owner)?;
+            let has_dependents = !found.dependents.is_empty();
+            attempt.searched(found);
+            Some(has_dependents)
+        });
+        Ok(text)
     }
 }
 

@@ -192,9 +192,7 @@ fn go_away(world: &mut World<'_>, for_so_long: Duration, chance: &mut Random) {
         *replica = Replica { starting_until, ..Replica::default() };
     }
     if let Some(collector) = &mut world.collector {
-        for job in collector.workers.iter_mut().filter_map(|worker| worker.job.as_mut()) {
-            job.all_traffic().for_each(|traffic| traffic.fail_in_flight(link.keeps_reads));
-        }
+        collector.for_each_request(|traffic, _| traffic.fail_in_flight(link.keeps_reads));
         collector.keeper.cut();
         collector.expirer.iter_mut().for_each(TtlController::fail_requests);
     }
@@ -302,7 +300,7 @@ fn restore(world: &mut World<'_>, chance: &mut Random) -> String {
     let is_stopped = world.link.now < world.paused_until;
     let is_between = |collector: &Collector| {
         let asks_nothing =
-            collector.workers.iter().all(|worker| worker.job.is_none()) && collector.keeper.is_idle();
+            collector.workers.iter().all(|worker| worker.attempt.is_none()) && collector.keeper.is_idle();
         is_stopped && !(asks_nothing && collector.readers.iter().all(Reader::is_watching))
     };
     if !world.collector.as_ref().is_none_or(is_noticed) || world.collector.as_ref().is_some_and(is_between) {

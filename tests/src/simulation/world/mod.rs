@@ -3,13 +3,17 @@
 mod faults;
 mod leaders;
 mod operators;
+mod outage;
 mod unreadable;
 
+use std::iter::repeat_n;
 use std::time::Duration;
 
 use gc_client::ReflectorOptions;
+use gc_fair::Job;
+use gc_workers::Host;
 
-use super::collector::worker::{self, Job, Worker};
+use super::collector::worker::Attempt;
 use super::collector::{Collector, Setup};
 use super::jobs::{self, has_jobs};
 use super::link::{Link, Replica, text};
@@ -103,6 +107,8 @@ enum Move {
     LateRecord(usize),
     Record,
     Sweep,
+    Search,
+    Probe,
     Stop,
     Expire(usize),
     Wake,
@@ -113,10 +119,12 @@ impl<'t> World<'t> {
     pub(super) fn new(seed: u64, options: &Options, trace: Option<Trace<'t>>) -> World<'t> {
         let mut chance = Random::new(seed);
         let fault_permille = chance.one_of(&[0, 0, 10, 50, 150, 400]);
+        // There can be fewer threads than the flag asks for.
+        let (deleting, orphaning) = (1 + chance.below(4), 1 + chance.below(2));
         let setup = Setup {
             seed,
-            delete_workers: chance.within(1, 4),
-            orphan_workers: chance.within(1, 2),
+            concurrent_syncs: Random::apart(seed, 42).one_of(&[1, 2, 20]),
+            workers: repeat_n(Job::Delete, deleting).chain(repeat_n(Job::Orphan, orphaning)).collect(),
             reflector: reflector_options(&mut chance),
             ignored: liveness::ignored(has_jobs(seed), options.mistake != Some(Mistake::DefinitionsIgnored)),
             has_jobs: has_jobs(seed),
@@ -129,6 +137,7 @@ impl<'t> World<'t> {
         link.mistake = options.mistake;
         link.is_traced = trace.is_some();
         link.has_malformed = has_malformed(seed);
+        link.has_priority_levels = Random::apart(seed, 43).permille(500);
         let replicas = chance.one_of(&[1, 1, 2]);
         link.replicas = vec![Replica::default(); replicas];
         let mut world = World {
@@ -299,7 +308,7 @@ impl<'t> World<'t> {
         } else if is_fault {
             self.disturb(faults::cause_fault)
         } else {
-            self.link.processing = self.attempts().map(|job| job.uid.to_string()).collect();
+            self.link.processing = self.attempts().map(|attempt| attempt.uid.to_string()).collect();
             self.disturb(|world, chance| users::act(&mut world.link, chance))
         }
     }
@@ -331,6 +340,7 @@ impl<'t> World<'t> {
     /// Starts the next step, and advances the clock by a random time: usually zero, rarely up to 5 s.
     fn begin_step(&mut self) {
         let passes = match self.chance.below(40) {
+            _ if self.link.gateway.is_some() => Duration::ZERO,
             0 => self.chance.millis(0, 5_000),
             1..=10 => self.chance.millis(0, 20),
             _ => Duration::ZERO,
@@ -373,10 +383,16 @@ impl<'t> World<'t> {
             moves.push(Move::Start);
             return (moves, None);
         };
-        if now < self.paused_until {
-            let arrives = |worker: &Worker| worker.can_step(&self.link, true);
-            let under_way = collector.workers.iter().enumerate().filter(|(_, worker)| arrives(worker));
-            moves.extend(under_way.map(|(number, _)| Move::Work(number)));
+        collector.set_now(now);
+        let is_paused = now < self.paused_until;
+        for (number, due) in worker_moves(collector, &self.link, is_paused) {
+            if due <= now {
+                moves.push(Move::Work(number));
+            } else {
+                wakes.push(due);
+            }
+        }
+        if is_paused {
             moves.extend(
                 collector
                     .expirer
@@ -405,24 +421,10 @@ impl<'t> World<'t> {
         } else {
             wakes.push(collector.next_discovery);
         }
-        collector.state.set_now(now);
         for (timed, due) in timed_moves(collector) {
             match due {
                 Some(due) if due <= now => moves.push(timed),
                 due => wakes.extend(due),
-            }
-        }
-        let (to_delete, to_orphan) =
-            (collector.to_delete.next_ready(now), collector.to_orphan.next_ready(now));
-        let is_collecting = collector.builder.is_collecting();
-        for (number, worker) in collector.workers.iter().enumerate() {
-            let ready = if worker.is_orphan { to_orphan } else { to_delete };
-            match ready {
-                _ if worker.can_step(&self.link, false) => moves.push(Move::Work(number)),
-                _ if worker.job.is_some() => wakes.push(self.link.down_until),
-                Some(at) if is_collecting && at <= now => moves.push(Move::Work(number)),
-                at if is_collecting => wakes.extend(at),
-                _ => {}
             }
         }
         if let Some(expirer) = &collector.expirer {
@@ -477,19 +479,24 @@ impl<'t> World<'t> {
             Move::Wake => ("builder".into(), collector.wake(link)),
             Move::Work(number) => {
                 let is_paused = link.now < self.paused_until;
-                (text!(link, "worker {number}"), worker::step(collector, number, link, chance, is_paused)?)
+                (text!(link, "worker {number}"), collector.step_worker(number, link, chance, is_paused)?)
             }
             Move::Expire(number) => {
                 let Some(expirer) = &mut collector.expirer else { return Ok(()) };
                 (text!(link, "ttl {number}"), expirer.step(number, link)?)
             }
             Move::Record => {
-                let event = collector.keeper.request_step(&collector.state, link)?;
+                let event = collector.keeper.request_step(&collector.process.state(), link)?;
                 ("record".into(), event.map(|it| collector.apply_record_event(&it, link)).unwrap_or_default())
             }
             Move::Sweep => {
-                let event = collector.keeper.sweep_step(&collector.state, link)?;
+                let event = collector.keeper.sweep_step(&collector.process.state(), link)?;
                 ("sweep".into(), event.map(|it| collector.apply_record_event(&it, link)).unwrap_or_default())
+            }
+            Move::Search => ("search".into(), collector.search(link)?),
+            Move::Probe => {
+                gc_workers::queue_probes(&*collector.process);
+                ("probes".into(), String::new())
             }
             Move::Stop => ("orderly stop".into(), self.kill()),
             Move::Late(_) | Move::LateRecord(_) | Move::LateExpiry(_) | Move::Start => {
@@ -550,12 +557,12 @@ impl<'t> World<'t> {
         let Some(collector) = &mut self.collector else { return false };
         let waits_for_repair =
             |at| now < at && self.link.has_malformed && malformed::all_orphaning_is_blocked(&self.link.truth);
-        let nothing_queued = collector.to_delete.next_ready(now).is_none()
-            && collector.to_orphan.next_ready(now).is_none_or(waits_for_repair);
-        let is_swept = collector.state.next_sweep().is_none() || malformed::blocks_record(&self.link.truth);
+        let [to_delete, to_orphan] = next_ready(collector, now);
+        let nothing_queued = to_delete.is_none() && to_orphan.is_none_or(waits_for_repair);
+        let is_swept = collector.state().next_sweep().is_none() || malformed::blocks_record(&self.link.truth);
         nothing_queued
             && is_swept
-            && collector.state.is_record_settled()
+            && collector.state().is_record_settled()
             && collector.keeper.is_idle()
             && !collector.is_closing
             && self.link.late_records.is_empty()
@@ -565,7 +572,7 @@ impl<'t> World<'t> {
             && collector.builder.is_collecting()
             && collector.builder.monitors().iter().all(|monitor| monitor.is_synced())
             && collector.findings.is_empty()
-            && collector.workers.iter().all(|worker| worker.job.is_none())
+            && collector.workers.iter().all(|worker| worker.attempt.is_none())
             && collector.is_discovery_quiet()
             && self.storm_ended_at < collector.last_discovery
             && collector.readers.iter().all(|reader| reader.is_quiet(&self.link))
@@ -578,12 +585,10 @@ impl<'t> World<'t> {
             .filter(|reader| !reader.is_quiet(&self.link))
             .map(|reader| reader.resource.resource.as_str())
             .collect();
-        let busy = collector.workers.iter().filter_map(|w| w.job.as_ref()).map(|job| job.uid.to_string());
+        let busy = collector.workers.iter().filter_map(|it| it.attempt.as_ref()).map(|it| it.uid.to_string());
+        let [to_delete, to_orphan] = next_ready(collector, now);
         format!(
-            "to delete at {:?}, {} wait; to orphan at {:?}; readers {readers:?}; busy {:?}; discovery {}; jobs {}; now {now:?}",
-            collector.to_delete.next_ready(now),
-            collector.to_delete.waiting_len(),
-            collector.to_orphan.next_ready(now),
+            "to delete at {to_delete:?}; to orphan at {to_orphan:?}; readers {readers:?}; busy {:?}; discovery {}; jobs {}; now {now:?}",
             busy.collect::<Vec<_>>(),
             collector.is_discovery_quiet(),
             collector.expirer.as_ref().map(TtlController::describe_unfinished_work).unwrap_or_default(),
@@ -605,8 +610,8 @@ impl<'t> World<'t> {
         let (requests, writes) = (self.link.requests, self.link.server.resource_version());
         while self.link.now < until {
             self.any_move()?;
-            if let Some(job) = self.attempts().next() {
-                return Check::Idle.fail(format!("an attempt at {} begins", job.uid));
+            if let Some(attempt) = self.attempts().next() {
+                return Check::Idle.fail(format!("an attempt at {} begins", attempt.uid));
             }
         }
         if writes != self.link.server.resource_version() {
@@ -624,11 +629,11 @@ impl<'t> World<'t> {
     }
 
     /// The running delete and orphan attempts.
-    fn attempts(&self) -> impl Iterator<Item = &Job> {
+    fn attempts(&self) -> impl Iterator<Item = &Attempt> {
         self.collector
             .iter()
             .flat_map(|collector| &collector.workers)
-            .filter_map(|worker| worker.job.as_ref())
+            .filter_map(|worker| worker.attempt.as_ref())
     }
 
     fn trace_step(&mut self, who: &str, text: &str) {
@@ -638,14 +643,34 @@ impl<'t> World<'t> {
     }
 }
 
+/// When the next object is ready to be deleted, and to be orphaned.
+fn next_ready(collector: &Collector, now: Duration) -> [Option<Duration>; 2] {
+    [Job::Delete, Job::Orphan].map(|job| collector.process.parts().queue(job).next_ready(now))
+}
+
+/// The workers that have a next step, and when it is possible.
+fn worker_moves(collector: &Collector, link: &Link, is_paused: bool) -> Vec<(usize, Duration)> {
+    let may_begin = collector.builder.is_collecting() && !is_paused;
+    let [to_delete, to_orphan] = next_ready(collector, link.now).map(|at| at.filter(|_| may_begin));
+    let parts = collector.process.parts();
+    let workers = collector.workers.iter().zip(&parts.waits).map(|(worker, waits)| match worker.job {
+        _ if worker.attempt.is_some() => waits.iter().filter_map(|it| it.next_step_at(link, is_paused)).min(),
+        Job::Delete => to_delete,
+        Job::Orphan => to_orphan,
+    });
+    workers.enumerate().filter_map(|(number, due)| Some((number, due?))).collect()
+}
+
 /// The moves of the event loop and of the orphan record, and when each is possible.
-fn timed_moves(collector: &Collector) -> [(Move, Option<Duration>); 4] {
-    let Collector { state, builder, keeper, .. } = collector;
+fn timed_moves(collector: &Collector) -> [(Move, Option<Duration>); 6] {
+    let (Collector { builder, keeper, .. }, state) = (collector, &collector.state());
     let may_stop = collector.is_closing && keeper.is_idle() && state.is_record_settled();
     [
         (Move::Wake, builder.due()),
         (Move::Record, keeper.next_request(state)),
         (Move::Sweep, keeper.next_sweep(state, builder.is_collecting())),
+        (Move::Search, collector.next_search),
+        (Move::Probe, collector.next_probe()),
         (Move::Stop, may_stop.then_some(Duration::ZERO)),
     ]
 }

@@ -40,7 +40,7 @@ use crate::leader_election::{Election, Requests};
 use crate::orphan_record::RecordKeeper;
 use crate::settings::Reloadable;
 use crate::state::ControllerState;
-use crate::workers::{Shared, Workers, drop_stale_items, queue_probes};
+use crate::workers::{Shared, Workers, drop_stale_items};
 use limit_names::LimitNames;
 use malformed::MalformedObjects;
 use readers::{Readers, Received};
@@ -364,7 +364,7 @@ impl Loop<'_> {
         self.update_reports();
         self.malformed.show(self.shared);
         drop_stale_items(self.shared);
-        queue_probes(self.shared);
+        gc_workers::queue_probes(self.shared);
         self.shared.searches.start_next();
         self.controllers.tick();
         if !self.context.settings.collects_garbage {

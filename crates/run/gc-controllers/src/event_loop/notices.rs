@@ -2,6 +2,7 @@
 
 use gc_client::ApiResource;
 use gc_core::watches::{Input, MonitorId, Notice};
+use gc_workers::Host;
 use log::{error, info, warn};
 
 use super::Loop;
@@ -132,7 +133,7 @@ impl Loop<'_> {
         info!("{role}: {why}; {nodes} objects in {resources} resources");
         if self.builder.is_collecting() {
             // After a pause, another API server may be answering.
-            self.shared.scheduler().lock().reset_breaker();
+            self.shared.scheduler().reset_breaker();
             self.health.set_ready();
             self.shared.pause.end();
         }

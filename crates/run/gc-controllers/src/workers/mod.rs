@@ -1,22 +1,18 @@
-//! The workers of the garbage collector: each takes a UID from a queue, runs an attempt and sends its requests.
+//! The threads of the garbage collector's workers. Each takes a UID from a queue, and lets gc-workers run an attempt.
 //!
 //! ```text
-//! queues ─▶ pool ─┬▶ delete ─▶ owner_reads ─┬▶ crate::send
-//!                 └▶ orphan ─▶ release ─────┘
+//! queues ─▶ pool ─▶ gc-workers ─▶ host ─▶ crate::send
 //! ```
 
 mod advice;
-mod delete;
-mod orphan;
-mod owner_reads;
+mod host;
 mod pool;
 mod queues;
 mod record_signals;
-mod release;
 mod release_threads;
+mod reports;
 mod shared;
-mod shared_reads;
 
 pub(crate) use pool::Workers;
-pub(crate) use queues::{apply_effects, drop_all_items, drop_stale_items, queue_probes};
+pub(crate) use queues::{apply_effects, drop_all_items, drop_stale_items};
 pub(crate) use shared::Shared;

@@ -1,27 +1,23 @@
 //! The worker threads. Each takes UIDs from a queue, and requeues or forgets them according to the attempt's outcome.
 
-use std::iter::repeat_n;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use gc_api::Outcome;
-use gc_fair::{Ending, Job, NextRun, Schedule};
+use gc_fair::{Ending, Job, NextRun};
 use gc_graph::Uid;
-use gc_queue::Guard;
 use gc_telemetry::failures::FAILURES_MIN;
 use gc_threads::ThreadError;
+use gc_workers::{jobs, queue_now, schedule};
 use log::{debug, trace, warn};
 
 use super::advice::with_account_advice;
-use super::delete::attempt_to_delete;
-use super::orphan::attempt_to_orphan;
-use super::queues::{queue_deletes, queue_now};
+use super::host::block_on;
 use super::shared::Shared;
 
-/// The minimum number of additional workers for each queue. The reads of one resource can occupy
-/// `--concurrent-gc-syncs` workers. If that resource stops responding, the spare workers still serve the others (F1).
-const SPARE_WORKERS: usize = 2;
+/// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
+const INHERIT_DELAY: Duration = Duration::from_secs(1);
 
 /// The workers of both queues.
 #[derive(Debug)]
@@ -50,15 +46,6 @@ impl Workers {
             gc_threads::spawn(name, move || work(&shared, job))
         })
     }
-}
-
-/// The job of each worker. They alternate at first, so that both queues have workers if threads are scarce.
-fn jobs(concurrent_syncs: usize) -> impl Iterator<Item = Job> {
-    let orphaning = concurrent_syncs + SPARE_WORKERS;
-    // Writes that wait for a webhook leave an eighth of these to other resources; see `gc_fair::WriteBulkhead`.
-    let deleting = orphaning.max(2 * concurrent_syncs);
-    let alternating = repeat_n([Job::Delete, Job::Orphan], orphaning).flatten();
-    alternating.chain(repeat_n(Job::Delete, deleting - orphaning))
 }
 
 /// Starts a worker for each of the `jobs` that has none yet.
@@ -95,9 +82,8 @@ fn work(shared: &Shared, job: Job) {
             return item.finish_ok();
         }
         let Some(ending) = attempt(shared, job, &item) else { return item.finish_without_retry() };
-        let schedule = schedule(shared, job, &item, &ending);
+        let schedule = schedule(shared, job, &item, &ending, item.num_requeues());
         report(shared, &item, &ending, schedule.attempts);
-        queue_now(shared, job, &schedule.woken);
         match schedule.next_run {
             NextRun::Never => item.finish_ok(),
             NextRun::After(delay) => item.requeue_after(delay),
@@ -125,14 +111,23 @@ fn attempt(shared: &Shared, job: Job, uid: &Uid) -> Option<Ending> {
     Some(ending)
 }
 
-/// Asks the scheduler what follows an attempt.
-fn schedule(shared: &Shared, job: Job, item: &Guard<Uid>, ending: &Ending) -> Schedule<Uid> {
-    let retries = item.num_requeues();
-    // An operator replaces what an attempt releases, so an owner with late dependents is never retried early (O2).
-    let state = (job == Job::Orphan).then(|| shared.state());
-    let may_wake = |owner: &Uid| state.as_ref().is_none_or(|state| !state.has_late_dependents(owner));
-    let scheduler = shared.scheduler();
-    scheduler.lock().after_attempt(job, item, ending, retries, may_wake, scheduler.now())
+fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Ending> {
+    // An instance that is elected leader again can still have items queued from its last term. Postpone them until the
+    // event loop has loaded the cascades that the previous leader held (R5g).
+    if !shared.context.leadership.inherited_cascades().is_empty() {
+        return Some(Ending::Postponed(INHERIT_DELAY, "the held cascades are not known yet".into()));
+    }
+    shared.wait_for_record();
+    block_on(gc_workers::attempt(shared, Job::Delete, uid))
+}
+
+fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Ending> {
+    let ending = block_on(gc_workers::attempt(shared, Job::Orphan, uid))?;
+    // The owner may wait until it is in the orphan record.
+    if let Ending::Postponed(..) | Ending::Blocked(..) = ending {
+        shared.record_signals.wake();
+    }
+    Some(ending)
 }
 
 /// Writes the log line and the entry of the status page.
@@ -161,7 +156,7 @@ fn pass_on(shared: &Shared, outcome: Outcome) {
     match outcome {
         // Sending fails only when the program is stopping, so ignore the error.
         Outcome::Found(finding) => _ = shared.findings.send(finding),
-        Outcome::Enqueue(uids) => queue_deletes(shared, &uids),
+        Outcome::Enqueue(uids) => queue_now(shared, Job::Delete, &uids),
         _ => {}
     }
 }

@@ -4,20 +4,22 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use gc_api::{Outcome, Reply, Step};
-use gc_client::RateToken;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{Reason, ReleaseAttempt};
-use gc_fair::Class;
+use gc_fair::{Class, Job};
 use gc_graph::Uid;
 use gc_threads::lock;
 
-use super::queues::queue_deletes;
-use super::release_threads::on_shared_threads;
-use super::shared::{Shared, parts_to_read};
+use crate::flows::{flow, is_huge};
+use crate::host::{Host, Threads};
 use crate::not_sent::wait_for_slot;
+use crate::permits::take_slot;
+use crate::queues::queue_now;
+use crate::requests::send;
+use crate::steps::step;
 
 /// How the release of one dependent has ended.
-pub(super) struct Released {
+pub(crate) struct Released {
     pub dependent: Uid,
     pub outcome: Outcome,
     /// Whether the worker has ended the attempt. If not, the outcome is that of the attempt's last step.
@@ -33,17 +35,21 @@ impl Released {
 }
 
 /// Orphans the dependents in parallel.
-pub(super) fn release_all(shared: &Shared, owner: &Uid, releases: &[ReleaseAttempt]) -> Vec<Released> {
+pub(crate) async fn release_all(host: &impl Host, owner: &Uid, releases: &[ReleaseAttempt]) -> Vec<Released> {
     let next_release = Mutex::default();
-    let release = |it: &&ReleaseAttempt| run_release(shared, (*it).clone(), &next_release);
-    let (huge, small): (Vec<_>, Vec<_>) = releases.iter().partition(|it| shared.is_huge(it.uid()));
-    let mut outcomes = on_shared_threads(shared.scheduler(), shared.flow(owner), &small, release);
+    let release = async |it: &&ReleaseAttempt| run_release(host, (*it).clone(), &next_release).await;
+    let (huge, small): (Vec<_>, Vec<_>) = releases.iter().partition(|it| is_huge(host, it.uid()));
+    let mut outcomes = host.in_parallel(&small, Threads::Releases(flow(host, owner)), &release).await;
     // Huge dependents share one slot and are released one after the other, to limit memory (F3).
-    match huge.first().map(|first| shared.take_slot(Class::HugeObject, first.uid())) {
+    match huge.first().map(|first| take_slot(host, Class::HugeObject, first.uid())) {
         Some(Err(delay)) => {
             outcomes.extend(huge.iter().map(|it| Released::put_off(it, wait_for_slot(delay))));
         }
-        Some(Ok(_slot)) => outcomes.extend(huge.iter().map(release)),
+        Some(Ok(_slot)) => {
+            for it in &huge {
+                outcomes.push(release(it).await);
+            }
+        }
         None => {}
     }
     outcomes
@@ -51,27 +57,26 @@ pub(super) fn release_all(shared: &Shared, owner: &Uid, releases: &[ReleaseAttem
 
 /// With a rate limit, a release can wait for many seconds. It begins afterwards, so that its decision is fresh (S7).
 /// Only the holder of an owner's `next_release` waits for a token, so that other work does not wait behind all of them.
-fn wait_for_turn<'a>(shared: &'a Shared, next_release: &Mutex<()>) -> Option<RateToken<'a>> {
-    if !shared.context.settings.is_rate_limited || shared.context.is_dry_run() {
+fn wait_for_turn<'h, H: Host>(host: &'h H, next_release: &Mutex<()>) -> Option<H::Token<'h>> {
+    if !host.mode().is_rate_limited || host.mode().is_dry_run {
         return None;
     }
     let _next = lock(next_release);
     // This fails only if the program stops, and then no request is sent.
-    shared.context.client.wait_for_turn().ok()
+    host.wait_for_turn()
 }
 
-fn run_release(shared: &Shared, mut release: ReleaseAttempt, next_release: &Mutex<()>) -> Released {
-    let _turn = wait_for_turn(shared, next_release);
+async fn run_release(host: &impl Host, mut release: ReleaseAttempt, next_release: &Mutex<()>) -> Released {
+    let _turn = wait_for_turn(host, next_release);
     let id = AttemptId::Release(release.owner().clone(), release.uid().clone());
     let mut reply = None;
     let put_off = loop {
         let recorded = AttemptStep { is_new: reply.is_none(), ..AttemptStep::next(id.clone()) };
         let retry_after = reply.as_ref().and_then(Reply::retry_after);
-        let request = match shared.step(recorded, reply, |state, now, reply| release.step(state, now, reply))
-        {
+        let request = match step(host, recorded, reply, |state, now, reply| release.step(state, now, reply)) {
             Step::Done(outcome) => {
                 if let Outcome::Enqueue(uids) = &outcome {
-                    queue_deletes(shared, uids);
+                    queue_now(host, Job::Delete, uids);
                 }
                 return Released {
                     dependent: release.uid().clone(),
@@ -80,13 +85,13 @@ fn run_release(shared: &Shared, mut release: ReleaseAttempt, next_release: &Mute
                     retry_after,
                 };
             }
-            Step::Call(_) if shared.context.is_stopping() => {
+            Step::Call(_) if host.is_stopping() => {
                 break Outcome::Retry("the program stops".into());
             }
             Step::Call(request) => request,
         };
-        let parts = parts_to_read(release.needs_owner_references());
-        match shared.send(&request, Reason::Orphaned(release.owner()), parts) {
+        match send(host, &request, Reason::Orphaned(release.owner()), release.needs_owner_references()).await
+        {
             Ok(answer) => reply = Some(answer),
             Err(not_sent) => break not_sent.outcome(&request),
         }

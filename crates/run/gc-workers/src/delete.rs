@@ -3,21 +3,20 @@
 use std::time::Duration;
 
 use gc_api::{Outcome, Reply, Request, Step};
-use gc_client::RateToken;
 use gc_core::DeleteAttempt;
 use gc_core::recording::{AttemptId, AttemptStep};
-use gc_fair::{Class, Ending, Work, WriteGroup};
-use gc_graph::{Node, Uid};
-use gc_telemetry::failures::FAILURES_MIN;
-use log::warn;
+use gc_fair::{Class, Ending, Work};
+use gc_graph::Uid;
 
-use super::advice;
-use super::owner_reads::{Next, OwnerReads};
-use super::shared::{Shared, is_conflict, parts_to_read};
+use crate::conflicts;
+use crate::flows::write_group;
+use crate::host::{Host, Report};
 use crate::not_sent::NotSent;
+use crate::owner_reads::{Next, OwnerReads};
+use crate::permits::{admit, take_slot_for_name};
+use crate::requests;
+use crate::steps::step;
 
-/// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
-const INHERIT_DELAY: Duration = Duration::from_secs(1);
 /// If a failed attempt ends with this many rejected DELETE requests in a row, the object changes faster than a request
 /// can travel. One conflict is normal, and so is a second one with a lagging watch.
 const DELETE_CONFLICTS_MIN: usize = 5;
@@ -27,65 +26,58 @@ const LONG_CONFLICTS_MAX: usize = 1;
 
 /// The last write that an attempt has sent.
 struct SentWrite {
-    group: WriteGroup,
     /// Set if it has got a 429.
     retry_after: Option<Duration>,
 }
 
 /// Runs one attempt. Returns `None` if the program stops first.
-pub(super) fn attempt_to_delete(shared: &Shared, uid: &Uid) -> Option<Ending> {
-    // An instance that is elected leader again can still have items queued from its last term. Postpone them until the
-    // event loop has loaded the cascades that the previous leader held (R5g).
-    if !shared.context.leadership.inherited_cascades().is_empty() {
-        return Some(Ending::Postponed(INHERIT_DELAY, "the held cascades are not known yet".into()));
-    }
-    shared.wait_for_record();
+pub(crate) async fn attempt_to_delete(host: &impl Host, uid: &Uid) -> Option<Ending> {
     let mut turn = None;
     // With a rate limit, the first request can wait for many seconds. A trial step shows whether there is a request.
     // The real attempt begins after the wait, so that its decision is fresh (S7).
-    if shared.context.settings.is_rate_limited {
+    if host.mode().is_rate_limited {
         let mut trial = DeleteAttempt::new(uid.clone());
         let recorded = AttemptStep::first(AttemptId::Delete(uid.clone()));
-        match shared.step(recorded, None, |state, now, reply| trial.step(state, now, reply)) {
+        match step(host, recorded, None, |state, now, reply| trial.step(state, now, reply)) {
             Step::Done(outcome) => {
-                report_back_off(shared, &trial);
+                report_back_off(host, &trial);
                 return Some(Ending::new(outcome, None));
             }
-            Step::Call(request) if !shared.context.reaches_server(&request) => {}
-            Step::Call(_) => turn = Some(shared.context.client.wait_for_turn().ok()?),
+            Step::Call(request) if !host.mode().reaches_server(&request) => {}
+            Step::Call(_) => turn = Some(host.wait_for_turn()?),
         }
     }
-    run_delete(shared, uid, turn)
+    run_delete(host, uid, turn).await
 }
 
 /// Runs a delete attempt. Its first request spends `turn`.
-fn run_delete(shared: &Shared, uid: &Uid, mut turn: Option<RateToken<'_>>) -> Option<Ending> {
+async fn run_delete<H: Host>(host: &H, uid: &Uid, mut turn: Option<H::Token<'_>>) -> Option<Ending> {
     let mut attempt = DeleteAttempt::new(uid.clone());
-    let mut owner_reads = OwnerReads::new(shared);
+    let mut owner_reads = OwnerReads::new(host);
     let mut recorded = AttemptStep::first(AttemptId::Delete(uid.clone()));
     let mut reply = None;
     let mut conflicts = 0;
     let mut rejected_deletes = Vec::new();
     let mut last_write = None;
     let outcome = loop {
-        let step = shared.step(recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
+        let next = step(host, recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
         recorded = AttemptStep::next(AttemptId::Delete(uid.clone()));
         owner_reads.end_shared_read();
-        let request = match step {
+        let request = match next {
             Step::Done(Outcome::Retry(reason)) if attempt.polls_owner() => {
                 return Some(Ending::Polled(reason));
             }
             Step::Done(Outcome::Retry(reason)) => {
-                break Outcome::Retry(report_conflicts(shared, &rejected_deletes).unwrap_or(reason));
+                break Outcome::Retry(report_conflicts(host, &rejected_deletes).unwrap_or(reason));
             }
             Step::Done(outcome) => {
-                report_back_off(shared, &attempt);
+                report_back_off(host, &attempt);
                 break outcome;
             }
-            Step::Call(_) if shared.context.is_stopping() => return None,
+            Step::Call(_) if host.is_stopping() => return None,
             Step::Call(request) => request,
         };
-        match owner_reads.prepare(&attempt, &request, &mut turn) {
+        match owner_reads.prepare(&attempt, &request, &mut turn).await {
             Next::End(outcome) => break outcome,
             Next::StepAgain => {}
             Next::Prefetched(sent_at, answer) => {
@@ -96,28 +88,26 @@ fn run_delete(shared: &Shared, uid: &Uid, mut turn: Option<RateToken<'_>>) -> Op
             Next::Send => {
                 let slot = match &request {
                     Request::Read(_) => None,
-                    write => match shared.scheduler().admit(Work::WriteSlot(write.target(), uid)) {
+                    write => match admit(host, Work::WriteSlot(write.target(), uid)).await {
                         Ok(slot) => Some(slot),
-                        Err(delay) => {
+                        Err(postponement) => {
                             return Some(Ending::Blocked(
-                                delay,
+                                postponement.delay,
                                 "it waits until other writes have ended".into(),
                             ));
                         }
                     },
                 };
-                let answer = match send(shared, &attempt, &request) {
+                let answer = match send(host, &attempt, &request).await {
                     Ok(answer) => answer,
                     Err(not_sent) => break not_sent.outcome(&request),
                 };
                 if slot.is_some() {
-                    let target = request.target();
-                    let group = shared.write_group(&target.resource, &target.namespace);
-                    last_write = Some(SentWrite { group, retry_after: answer.retry_after() });
+                    last_write = Some(SentWrite { retry_after: answer.retry_after() });
                 }
                 drop(slot);
-                report_refusal(shared, &request, &answer);
-                conflicts += usize::from(is_conflict(&answer));
+                report_refusal(host, &request, &answer);
+                conflicts += usize::from(matches!(answer, Reply::Conflict | Reply::Invalid(_)));
                 if owner_reads.has_slot() && LONG_CONFLICTS_MAX < conflicts {
                     break Outcome::Retry("it keeps changing while its owners are read".into());
                 }
@@ -130,63 +120,51 @@ fn run_delete(shared: &Shared, uid: &Uid, mut turn: Option<RateToken<'_>>) -> Op
             }
         }
     };
-    Some(ending_of(outcome, last_write))
+    Some(ending_of(host, uid, outcome, last_write))
 }
 
 /// An attempt that fails after a write counts as a failed write.
-fn ending_of(outcome: Outcome, last_write: Option<SentWrite>) -> Ending {
+fn ending_of(host: &impl Host, uid: &Uid, outcome: Outcome, last_write: Option<SentWrite>) -> Ending {
     let Some(write) = last_write else { return Ending::new(outcome, None) };
     let mut ending = Ending::new(outcome, write.retry_after);
     if let Ending::Failed(failure) = &mut ending {
-        failure.write_group = Some(write.group);
+        failure.write_group = write_group(host, uid);
     }
     ending
 }
 
 /// Returns the reason for the retry, with advice, if an attempt has failed because its object keeps changing (D11).
-/// Posts an event too, once `/status` shows the failure.
-fn report_conflicts(shared: &Shared, rejected_deletes: &[Request]) -> Option<String> {
+fn report_conflicts(host: &impl Host, rejected_deletes: &[Request]) -> Option<String> {
     let Request::Delete { target, uid, policy, .. } = rejected_deletes.last()? else { return None };
     if rejected_deletes.len() < DELETE_CONFLICTS_MIN {
         return None;
     }
-    let message = advice::conflicts(target, *policy);
-    if FAILURES_MIN <= shared.to_delete.num_requeues(uid) + 1
-        && let Some(object) = shared.state().graph().get(uid).map(Node::coordinate)
-    {
-        shared.context.recorder.delete_conflicts(object, &message);
-    }
+    let message = conflicts::advice(target, *policy);
+    host.report(Report::DeleteConflicts(uid, &message));
     Some(format!("{target} not deleted: {message}"))
 }
 
 /// Says once that garbage keeps coming back (D19).
-fn report_back_off(shared: &Shared, attempt: &DeleteAttempt) {
-    if !attempt.begins_back_off() {
-        return;
-    }
-    let Some(object) = shared.state().graph().get(attempt.uid()).map(Node::coordinate) else { return };
-    warn!("{object}: {}", advice::KEEPS_COMING_BACK);
-    shared.context.recorder.garbage_returns(object, advice::KEEPS_COMING_BACK);
-}
-
-/// Posts an event if a DELETE is refused in a retry. Retries are rate-limited, and so are these events.
-fn report_refusal(shared: &Shared, request: &Request, reply: &Reply) {
-    if let (Request::Delete { uid, .. }, Reply::Refused(error) | Reply::Invalid(error)) = (request, reply)
-        && 0 < shared.to_delete.num_requeues(uid)
-        && let Some(object) = shared.state().graph().get(uid).map(Node::coordinate)
-    {
-        shared.context.recorder.delete_refused(object, &advice::with_account_advice(error));
+fn report_back_off(host: &impl Host, attempt: &DeleteAttempt) {
+    if attempt.begins_back_off() {
+        host.report(Report::GarbageReturns(attempt.uid()));
     }
 }
 
-fn send(shared: &Shared, attempt: &DeleteAttempt, request: &Request) -> Result<Reply, NotSent> {
+fn report_refusal(host: &impl Host, request: &Request, reply: &Reply) {
+    if let (Request::Delete { uid, .. }, Reply::Refused(error) | Reply::Invalid(error)) = (request, reply) {
+        host.report(Report::DeleteRefused(uid, error));
+    }
+}
+
+async fn send(host: &impl Host, attempt: &DeleteAttempt, request: &Request) -> Result<Reply, NotSent> {
     // Many virtual nodes (owners known only from references) can share a name, so only one read per name runs at a time
     // (F2). Not so for cluster-scoped ones: a tenant could then delay other namespaces by referring to the same name.
     let _slot = match request {
         Request::Read(item) if attempt.reads_virtual_item() && !item.namespace.is_empty() => {
-            Some(shared.take_slot_for_name(Class::VirtualOwnerRead, item).map_err(NotSent::NameIsBeingRead)?)
+            Some(take_slot_for_name(host, Class::VirtualOwnerRead, item).map_err(NotSent::NameIsBeingRead)?)
         }
         _ => None,
     };
-    shared.send(request, attempt.reason(), parts_to_read(attempt.needs_owner_references()))
+    requests::send(host, request, attempt.reason(), attempt.needs_owner_references()).await
 }

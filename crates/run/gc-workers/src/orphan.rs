@@ -3,61 +3,54 @@
 use std::time::Duration;
 
 use gc_api::{Outcome, Reply, Request};
-use gc_client::wire::Parts;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{FoundDependents, OrphanAttempt, OrphanStep, Reason, State};
-use gc_fair::{Class, Ending, Failure};
-use gc_graph::{Node, Uid};
-use gc_telemetry::failures::FAILURES_MIN;
+use gc_fair::{Class, Ending, Failure, SearchStatus};
+use gc_graph::Uid;
 
-use super::advice::with_account_advice;
-use super::release::release_all;
-use super::shared::Shared;
+use crate::flows::{is_huge, write_group};
+use crate::host::{Host, Report};
 use crate::not_sent::NotSent;
-use crate::searches::Owner;
+use crate::permits::take_slot;
+use crate::release::release_all;
+use crate::requests::{read, send};
+use crate::steps::step_and_record_if;
 
-/// The retry delay for an orphaning owner that cannot join a search for dependents, because `Searches` has reached a
-/// limit on waiting owners or their memory.
+/// The retry delay for an orphaning owner that cannot join a search for dependents, because a limit on waiting
+/// owners or their memory is reached.
 const SEARCH_DELAY: Duration = Duration::from_secs(1);
 /// An orphaning owner is requeued when the search for its dependents ends, or after this timeout.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// Runs or resumes one attempt. Returns `None` if the program stops first.
-pub(super) fn attempt_to_orphan(shared: &Shared, uid: &Uid) -> Option<Ending> {
+pub(crate) async fn attempt_to_orphan(host: &impl Host, uid: &Uid) -> Option<Ending> {
     // Without a slot, the result of a search stays where it is until the next try.
-    let mut ending = match shared.take_slot(Class::Orphaning, uid) {
-        Ok(_slot) => run_orphan(shared, uid)?,
+    let mut ending = match take_slot(host, Class::Orphaning, uid) {
+        Ok(_slot) => run_orphan(host, uid).await?,
         Err(delay) => Ending::Blocked(delay, "other owners of its namespace go first".into()),
     };
-    match &mut ending {
-        // The owner may wait until it is in the orphan record.
-        Ending::Postponed(..) | Ending::Blocked(..) => shared.record_signals.wake(),
-        Ending::Failed(failure) => count_as_failed_write(shared, uid, failure),
-        Ending::Finished(_) | Ending::Polled(_) => {}
+    if let Ending::Failed(failure) = &mut ending {
+        count_as_failed_write(host, uid, failure);
     }
     Some(ending)
 }
 
 /// Each failed attempt of an owner in the graph counts as a failed write. After a sweep, the owner may have left the graph.
-fn count_as_failed_write(shared: &Shared, uid: &Uid, failure: &mut Failure) {
-    let state = shared.state();
-    let Some(owner) = state.graph().get(uid).map(Node::coordinate) else { return };
-    failure.back_off_max = state.back_off_limit(uid).unwrap_or(failure.back_off_max);
-    drop(state);
-    failure.write_group = Some(shared.write_group(&owner.kind, &owner.namespace));
-    // Retries are rate-limited, and so are these events.
-    if FAILURES_MIN <= shared.to_orphan.num_requeues(uid) + 1 {
-        shared.context.recorder.orphaning_fails(owner, &with_account_advice(&failure.reason));
+fn count_as_failed_write(host: &impl Host, uid: &Uid, failure: &mut Failure) {
+    failure.write_group = write_group(host, uid);
+    if failure.write_group.is_some() {
+        failure.back_off_max = host.state().back_off_limit(uid).unwrap_or(failure.back_off_max);
+        host.report(Report::OrphaningFails(uid, &failure.reason));
     }
 }
 
-fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Ending> {
+async fn run_orphan(host: &impl Host, uid: &Uid) -> Option<Ending> {
     let id = || AttemptId::Orphan(uid.clone());
-    let (mut attempt, mut recorded) = match shared.searches.take(uid) {
-        Owner::New => (OrphanAttempt::new(uid.clone()), AttemptStep::first(id())),
-        Owner::Waits => return Some(Ending::new(wait_for_search(), None)),
-        Owner::Searched(attempt) => {
-            let found = shared.context.recording.as_ref().and(attempt.found()).cloned();
+    let (mut attempt, mut recorded) = match host.take_search(uid) {
+        SearchStatus::New => (OrphanAttempt::new(uid.clone()), AttemptStep::first(id())),
+        SearchStatus::Waits => return Some(Ending::new(wait_for_search(), None)),
+        SearchStatus::Searched(attempt) => {
+            let found = attempt.found().filter(|_| host.mode().is_recording).cloned();
             (*attempt, AttemptStep { found, ..AttemptStep::next(id()) })
         }
     };
@@ -69,12 +62,12 @@ fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Ending> {
         // differently. Leave out that last step, which changes no state.
         let is_recorded = |step: &OrphanStep| is_replayable || !matches!(step, OrphanStep::Done(_));
         let step = |state: &mut State, now, reply| attempt.step(state, now, reply);
-        let step = shared.step_and_record_if(is_recorded, recorded, reply.take(), step);
+        let step = step_and_record_if(host, is_recorded, recorded, reply.take(), step);
         recorded = AttemptStep::next(id());
         match step {
             OrphanStep::Done(outcome) => break with_back_off(&attempt, outcome),
-            _ if shared.context.is_stopping() => return None,
-            OrphanStep::Call(request) => match send_for_owner(shared, uid, &request) {
+            _ if host.is_stopping() => return None,
+            OrphanStep::Call(request) => match send_for_owner(host, uid, &request).await {
                 Ok(answer) => {
                     retry_after = answer.retry_after();
                     reply = Some(answer);
@@ -82,19 +75,20 @@ fn run_orphan(shared: &Shared, uid: &Uid) -> Option<Ending> {
                 Err(not_sent) => break with_back_off(&attempt, not_sent.outcome(&request)),
             },
             // A dry run removes no finalizer, so it needs no proof that the watches have missed no dependent.
-            OrphanStep::Search(_) if shared.context.is_dry_run() => {
+            OrphanStep::Search(_) if host.mode().is_dry_run => {
                 attempt.searched(FoundDependents::default());
                 recorded.found = attempt.found().cloned();
             }
             OrphanStep::Search(search) => {
-                break if shared.searches.wait(search, attempt) {
+                break if host.join_search(search, attempt) {
                     wait_for_search()
                 } else {
                     Outcome::RetryAfter(SEARCH_DELAY, "other owners are searched first".into())
                 };
             }
             OrphanStep::Release(releases) => {
-                for released in release_all(shared, uid, &releases) {
+                for released in release_all(host, uid, &releases).await {
+                    host.report(Report::Released(&released.dependent, &released.outcome));
                     is_replayable &= !released.was_put_off;
                     retry_after = retry_after.max(released.retry_after);
                     attempt.released(&released.dependent, released.outcome);
@@ -114,16 +108,16 @@ fn with_back_off(attempt: &OrphanAttempt, outcome: Outcome) -> Outcome {
 }
 
 /// Reads an orphaning owner, or removes its finalizer. The read of a huge owner needs a slot (F3).
-fn send_for_owner(shared: &Shared, owner: &Uid, request: &Request) -> Result<Reply, NotSent> {
+async fn send_for_owner(host: &impl Host, owner: &Uid, request: &Request) -> Result<Reply, NotSent> {
     let Request::Read(target) = request else {
         // This is the patch that removes the finalizer. It takes no slot: without a free slot, the attempt would be
         // requeued and lose the result of its search for dependents.
-        return shared.send(request, Reason::DependentsDone, Parts::WithoutOwners);
+        return send(host, request, Reason::DependentsDone, false).await;
     };
-    let slot = shared.is_huge(owner).then(|| shared.take_slot(Class::HugeObject, owner));
+    let slot = is_huge(host, owner).then(|| take_slot(host, Class::HugeObject, owner));
     let _slot = slot.transpose().map_err(NotSent::NoSlot)?;
     // Decode the owner references too: if one is malformed, the object must not be patched (S9).
-    shared.read(target, Parts::Metadata)
+    read(host, target, true).await
 }
 
 fn wait_for_search() -> Outcome {
