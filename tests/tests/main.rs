@@ -6,6 +6,7 @@ mod experiment;
 mod fuzz;
 mod linear;
 mod links;
+mod outages;
 mod restore;
 mod simulation;
 mod simulator;

@@ -4,6 +4,9 @@
 //! There is no limit until a request is rejected. The requests that are still in flight then show how many the server
 //! accepts, and the limit becomes three quarters of them. The rest is left to watches and to the renewal of a Lease,
 //! which need seats too. Successes raise the limit again, until the next rejection.
+//!
+//! A gateway can reject a part of all requests, however few they are. So if a request is rejected although it was the
+//! only one, the limit ends. For a while, only a large share of rejections brings it back.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -20,6 +23,8 @@ const COUNTED_FOR: Duration = Duration::from_secs(1);
 /// If a kind of request was rejected in this many different seconds and never served in between, fewer requests do not
 /// help it. It may have a priority level of its own, or an overloaded aggregated API. It then lowers the limit no more.
 const REJECTED_SECONDS_MAX: u32 = 3;
+/// While rejections are not caused by this client, more than this many of the last 32 requests must get one to lower the limit.
+const UNRELATED_REJECTIONS_MAX: u32 = 10;
 /// The size of [`Seats::rejections`] at which it is cleared.
 const KINDS_MAX: usize = 10_000;
 
@@ -31,6 +36,10 @@ pub struct Seats<K> {
     waiting: VecDeque<K>,
     /// By the kind of request, if the last one of this kind was rejected.
     rejections: HashMap<String, Rejections>,
+    /// One bit for each recent request, which is set if it was rejected.
+    recent: u32,
+    /// Until this time, some rejections are known not to be caused by this client.
+    unrelated_until: Duration,
 }
 
 #[derive(Debug)]
@@ -55,7 +64,14 @@ struct Rejections {
 
 impl<K> Default for Seats<K> {
     fn default() -> Seats<K> {
-        Seats { limit: None, taken: Vec::new(), waiting: VecDeque::new(), rejections: HashMap::new() }
+        Seats {
+            limit: None,
+            taken: Vec::new(),
+            waiting: VecDeque::new(),
+            rejections: HashMap::new(),
+            recent: 0,
+            unrelated_until: Duration::ZERO,
+        }
     }
 }
 
@@ -93,6 +109,7 @@ impl<K: Clone + PartialEq> Seats<K> {
     /// as it allows have been processed.
     pub fn served(&mut self, kind: &str, now: Duration) {
         self.rejections.remove(kind);
+        self.recent <<= 1;
         let Some(limit) = self.limit.as_mut().filter(|limit| limit.rejected_at + HELD_FOR <= now) else {
             return;
         };
@@ -106,7 +123,15 @@ impl<K: Clone + PartialEq> Seats<K> {
     /// Records that the server had no seat for `request`, and frees its seat here.
     pub fn rejected(&mut self, request: &K, kind: &str, now: Duration) {
         self.leave(request);
+        self.recent = self.recent << 1 | 1;
         if self.count_rejection(kind, now) > REJECTED_SECONDS_MAX {
+            return;
+        }
+        if self.taken.is_empty() && self.limit(now).is_some_and(|limit| limit.seats == 1) {
+            self.limit = None;
+            self.unrelated_until = now + LIMITED_FOR;
+        }
+        if now < self.unrelated_until && self.recent.count_ones() <= UNRELATED_REJECTIONS_MAX {
             return;
         }
         let in_flight = self.in_flight(now);
@@ -121,7 +146,7 @@ impl<K: Clone + PartialEq> Seats<K> {
 
     /// Whether [`Seats::served`] would change anything.
     pub(crate) fn awaits_successes(&self, now: Duration) -> bool {
-        self.limit(now).is_some() || !self.rejections.is_empty()
+        self.limit(now).is_some() || !self.rejections.is_empty() || now < self.unrelated_until
     }
 
     /// Returns in how many different seconds this kind was rejected since it was last served.
@@ -220,6 +245,20 @@ mod tests {
         seats.served("GET secrets", ms(13_000));
         seats.rejected(&0, "GET secrets", ms(13_000));
         assert_eq!(free(&mut seats, ms(13_000)), 1);
+    }
+
+    #[test]
+    fn f5_rejection_of_the_only_request_ends_the_limit() {
+        let mut seats = after_burst(1);
+        (0..32).for_each(|_| seats.served(PODS, ms(0)));
+        assert!(seats.take(&0, ms(1)));
+        seats.rejected(&0, PODS, ms(1));
+        assert_eq!(free(&mut seats, ms(1)), 100);
+
+        assert!((0..30).all(|request| seats.take(&request, ms(2))));
+        (3..30).for_each(|request| seats.rejected(&request, PODS, ms(2)));
+        (0..3).for_each(|request| seats.leave(&request));
+        assert_eq!(free(&mut seats, ms(2)), 2, "its own load still limits the client");
     }
 
     /// Forty workers always have a request. The server needs 10 ms for each, and has no queue.

@@ -8,7 +8,7 @@ use hashbrown::{HashMap, HashSet};
 
 use crate::postponed::Postponed;
 
-/// A request counts as late after this time. API servers answer within milliseconds, but a webhook that does not
+/// A request counts as late after this time, unless its resource answers all reads slowly. API servers answer within milliseconds, but a webhook that does not
 /// respond delays each request by ten seconds or more.
 pub const LATE_AFTER: Duration = Duration::from_millis(500);
 /// The timeout of a read of a resource that has not been slow recently. It is short, because each read blocks a worker,
@@ -130,6 +130,8 @@ struct Circuit {
     /// The namespaces that wait to send a request, oldest first, each with the time of its last call of `admit`.
     waiting: Vec<(Duration, String)>,
     answered_at: Option<Duration>,
+    /// How long the last read has taken that was answered.
+    read_time: Duration,
     /// The number of consecutive failures, not counting late requests.
     failures: u32,
     /// When a failure last marked the resource as broken. Only an answer to a request that was sent since then
@@ -304,7 +306,15 @@ impl CircuitBreaker {
             slow.names.insert(target.name.clone());
             slow.ended_at = now;
         }
+        if end == RequestEnd::Answered {
+            self.circuit(&target.resource).read_time = now.saturating_sub(sent_at);
+        }
         self.finish(target, sent_at, now, end);
+    }
+
+    /// The time after which a read of `resource` counts as late.
+    pub fn late_after(&self, resource: &ApiResource) -> Duration {
+        self.circuits.get(resource).map_or(LATE_AFTER, Circuit::late_after)
     }
 
     /// Records the result of the request for `target` that was sent at `sent_at`.
@@ -412,9 +422,16 @@ impl Circuit {
         self.unanswered.get(namespace).is_some_and(|it| it.has_failed)
     }
 
+    /// If each read waits in the queue of a priority level, a slow one is no sign of a hang. Workers wait for a read until
+    /// it is late, so the upper limit keeps a tenant with slow objects from occupying them for long (F2).
+    fn late_after(&self) -> Duration {
+        self.read_time.saturating_mul(2).clamp(LATE_AFTER, TIMEOUT_MIN)
+    }
+
     fn has_late_request(&self, now: Duration) -> bool {
         self.in_flight.first().is_some_and(|(sent_at, _)| {
-            LATE_AFTER <= now.saturating_sub(*sent_at) && self.answered_at.is_none_or(|at| at < *sent_at)
+            self.late_after() <= now.saturating_sub(*sent_at)
+                && self.answered_at.is_none_or(|at| at < *sent_at)
         })
     }
 
@@ -442,7 +459,7 @@ impl Circuit {
     /// How long ago the oldest request in flight became late. Zero if none is late.
     fn late_for(&self, now: Duration) -> Duration {
         let oldest = self.in_flight.first();
-        oldest.map_or(Duration::ZERO, |(sent_at, _)| now.saturating_sub(*sent_at + LATE_AFTER))
+        oldest.map_or(Duration::ZERO, |(sent_at, _)| now.saturating_sub(*sent_at + self.late_after()))
     }
 
     fn postpone(&mut self, now: Duration) -> (Duration, bool) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gc_api::Outcome;
 
-use crate::failed_writes::{BACK_OFF_MAX, WriteGroup};
+use crate::failed_attempts::{BACK_OFF_MAX, RetryGroup};
 
 /// What an attempt returns to its worker.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,17 +27,19 @@ pub enum Ending {
 pub struct Failure {
     /// For the log and the status page.
     pub reason: String,
-    /// Set if the failure counts as a failed write. Otherwise the object has the back-off of its queue.
-    pub write_group: Option<WriteGroup>,
+    /// `None` if the object has left the graph. It then has the back-off of its queue.
+    pub retry_group: Option<RetryGroup>,
+    /// The number of requests that a retry repeats, such as one for each failed release. Reads do not count.
+    pub requests: usize,
     /// The longest `Retry-After` of a 429.
     pub retry_after: Option<Duration>,
-    /// The limit for the back-off of a failed write.
+    /// The limit for its back-off.
     pub back_off_max: Duration,
 }
 
 impl Ending {
-    /// `retry_after` is set if a write has got a 429. That write has failed like any other: with a fixed delay, a webhook
-    /// that keeps answering 429 would get all writes again each second.
+    /// `retry_after` is set if a write has got a 429. That is a failure, because a webhook that keeps answering 429 must
+    /// not get all writes again each second.
     pub fn new(outcome: Outcome, retry_after: Option<Duration>) -> Ending {
         let reason = match outcome {
             Outcome::Retry(reason) => reason,
@@ -45,7 +47,13 @@ impl Ending {
             Outcome::RetryAfter(delay, reason) => return Ending::Postponed(delay, reason),
             outcome => return Ending::Finished(outcome),
         };
-        Ending::Failed(Failure { reason, write_group: None, retry_after, back_off_max: BACK_OFF_MAX })
+        Ending::Failed(Failure {
+            reason,
+            retry_group: None,
+            requests: 1,
+            retry_after,
+            back_off_max: BACK_OFF_MAX,
+        })
     }
 }
 

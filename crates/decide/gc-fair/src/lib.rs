@@ -4,7 +4,7 @@
 mod breaker;
 mod bulkheads;
 mod ending;
-mod failed_writes;
+mod failed_attempts;
 mod limits;
 pub mod memory;
 mod postponed;
@@ -16,7 +16,7 @@ mod write_bulkhead;
 pub use breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
 pub use bulkheads::{Bulkheads, Slot};
 pub use ending::{Ending, Failure};
-pub use failed_writes::{BACK_OFF_MAX, BACK_OFF_MIN, FailedWrites, WriteGroup};
+pub use failed_attempts::{BACK_OFF_MAX, BACK_OFF_MIN, FailedAttempts, RetryGroup};
 pub use limits::Class;
 pub use scheduler::{Decision, Job, NextRun, Permit, Postponement, Schedule, Scheduler, Work};
 pub use searches::{Search, SearchSchedule, SearchStatus};

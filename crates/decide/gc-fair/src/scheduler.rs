@@ -16,8 +16,9 @@
 //! |---|---|
 //! | Finished | None |
 //! | Postponed or blocked | After the delay in the ending |
-//! | Polled, or failed without a write | After the back-off of its queue, which is that of client-go |
-//! | A failed write | After the back-off of [`FailedWrites`], and not before the `Retry-After` of a 429 |
+//! | Polled, or failed after it has left the graph | After the back-off of its queue, which is that of client-go |
+//! | Failed | After the exponential back-off of [`FailedAttempts`], and its share of the retries |
+//! | Failed with a 429 | After the `Retry-After`, and its share of the retries |
 //!
 //! An object runs earlier if a watch event queues it, if another object wakes it ([`Schedule::woken`]), or if it is a
 //! probe ([`Scheduler::due_probes`]). Once a request is admitted, only the limits of gc-client can delay it.
@@ -28,10 +29,10 @@ use std::time::Duration;
 use gc_api::{ApiResource, Target};
 use hashbrown::HashMap;
 
-use crate::breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
+use crate::breaker::{Admission, CircuitBreaker, RequestEnd};
 use crate::bulkheads::{Bulkheads, Slot};
 use crate::ending::{Ending, Failure};
-use crate::failed_writes::FailedWrites;
+use crate::failed_attempts::FailedAttempts;
 use crate::limits::Class;
 use crate::write_bulkhead::WriteBulkhead;
 
@@ -55,8 +56,8 @@ pub struct Scheduler<T> {
     owner_reads: Vec<(Target, Duration)>,
     bulkheads: Bulkheads<u64>,
     write_bulkhead: WriteBulkhead<T>,
-    failed_deletes: FailedWrites<T>,
-    failed_orphans: FailedWrites<T>,
+    failed_deletes: FailedAttempts<T>,
+    failed_orphans: FailedAttempts<T>,
     /// For each object that polls an owner, the number of its attempts up to the last poll. These attempts increase the
     /// back-off, but do not count as failures.
     polls: HashMap<T, u32>,
@@ -161,8 +162,8 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
             owner_reads: Vec::new(),
             bulkheads,
             write_bulkhead: WriteBulkhead::new(workers),
-            failed_deletes: FailedWrites::default(),
-            failed_orphans: FailedWrites::default(),
+            failed_deletes: FailedAttempts::default(),
+            failed_orphans: FailedAttempts::default(),
             polls: HashMap::new(),
         }
     }
@@ -208,7 +209,7 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
             }
             return Decision::Start(Permit { is_awaited, ..Permit::new(now) });
         };
-        let late_at = began_at + LATE_AFTER;
+        let late_at = began_at + self.breaker.late_after(&owner.resource);
         if now < late_at {
             return Decision::Wait(late_at - now);
         }
@@ -259,7 +260,7 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
     }
 
     /// Decides when `object` runs next. `retries` is its number of retries in its queue. An object for which `may_wake`
-    /// returns false keeps its time if another one recovers.
+    /// returns false keeps its back-off, also after a 429 or if another one recovers.
     pub fn after_attempt(
         &mut self,
         job: Job,
@@ -278,7 +279,7 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
         let next_run = match ending {
             Ending::Finished(_) => {
                 self.polls.remove(object);
-                woken.extend(self.failed_writes(job).recover(object, may_wake));
+                woken.extend(self.failed_attempts(job).recover(object, may_wake));
                 NextRun::Never
             }
             Ending::Postponed(delay, _) | Ending::Blocked(delay, _) => NextRun::After(*delay),
@@ -287,23 +288,34 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
                 self.polls.insert(object.clone(), attempts);
                 NextRun::RetryByQueue
             }
-            Ending::Failed(Failure { write_group: None, .. }) => NextRun::RetryByQueue,
-            Ending::Failed(Failure { write_group: Some(group), retry_after, back_off_max, .. }) => {
-                let back_off = self.failed_writes(job).add(object, *group, *back_off_max, now);
+            Ending::Failed(Failure { retry_group: None, .. }) => NextRun::RetryByQueue,
+            &Ending::Failed(Failure {
+                retry_group: Some(group),
+                requests,
+                retry_after,
+                back_off_max,
+                ..
+            }) => {
+                // A 429 says when to ask again, so the back-off is no longer than that.
+                let back_off_max = retry_after.filter(|_| may_wake(object)).unwrap_or(back_off_max);
+                let back_off = self.failed_attempts(job).add(object, group, requests, back_off_max, now);
                 NextRun::RetryAfter(back_off.max(retry_after.unwrap_or_default()))
             }
         };
         Schedule { next_run, attempts, woken }
     }
 
-    /// The objects that run now, to test whether failed writes work again. Call this once a second.
+    /// The objects that run now, to test whether failed requests work again. Call this once a second.
     pub fn due_probes(&mut self, job: Job, now: Duration) -> Vec<T> {
-        self.failed_writes(job).due_probes(now)
+        self.failed_attempts(job).due_probes(now)
     }
 
     /// When [`Scheduler::due_probes`] may next return an object.
     pub fn next_probe_at(&self) -> Option<Duration> {
-        [&self.failed_deletes, &self.failed_orphans].into_iter().filter_map(FailedWrites::next_probe_at).min()
+        [&self.failed_deletes, &self.failed_orphans]
+            .into_iter()
+            .filter_map(FailedAttempts::next_probe_at)
+            .min()
     }
 
     /// An object of the delete queue that has waited for the slot of a write, if one is free now.
@@ -329,7 +341,7 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
         self.breaker.recently_broken_len(now, FAILURE_AGE_MAX)
     }
 
-    fn failed_writes(&mut self, job: Job) -> &mut FailedWrites<T> {
+    fn failed_attempts(&mut self, job: Job) -> &mut FailedAttempts<T> {
         match job {
             Job::Delete => &mut self.failed_deletes,
             Job::Orphan => &mut self.failed_orphans,

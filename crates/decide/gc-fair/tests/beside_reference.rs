@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use gc_fair::{BACK_OFF_MAX, FailedWrites, WriteGroup};
+use gc_fair::{BACK_OFF_MAX, FailedAttempts, RetryGroup};
 use proptest::prelude::RngExt;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 
@@ -20,7 +20,7 @@ const KNOWN_LATER: u64 = 84;
 /// An item of a work queue: a dependent that is deleted, or an owner that orphans its dependents.
 #[derive(Clone, Copy, Debug)]
 struct Item {
-    group: WriteGroup,
+    group: RetryGroup,
     /// The writes of one attempt.
     writes: usize,
     /// Whether its writes go on failing after the repair, for a reason of their own.
@@ -57,7 +57,7 @@ impl Outage {
         let writes = if is_orphan { random.random_range(1..=20) } else { 1 };
         let mut items = Vec::new();
         for namespace in 0..namespaces {
-            let group = WriteGroup { resource: 0, namespace };
+            let group = RetryGroup { resource: 0, namespace };
             let item = Item { group, writes, never_recovers: namespace > 0 && !do_others_recover };
             items.extend(vec![item; if namespace == 0 { first_size } else { usual_size }]);
         }
@@ -79,9 +79,9 @@ impl Outage {
 
 trait Rule {
     /// The flow of the work queue.
-    fn flow(&self, group: WriteGroup) -> u64;
+    fn flow(&self, group: RetryGroup) -> u64;
     /// Returns the delay of the next attempt.
-    fn fail(&mut self, item: usize, group: WriteGroup, now: f64) -> f64;
+    fn fail(&mut self, item: usize, failed: Item, now: f64) -> f64;
     /// Returns the items to try at once.
     fn succeed(&mut self, _item: usize) -> Vec<usize> {
         Vec::new()
@@ -92,13 +92,13 @@ trait Rule {
     }
 }
 
-impl Rule for FailedWrites<usize> {
-    fn flow(&self, group: WriteGroup) -> u64 {
+impl Rule for FailedAttempts<usize> {
+    fn flow(&self, group: RetryGroup) -> u64 {
         group.namespace
     }
 
-    fn fail(&mut self, item: usize, group: WriteGroup, now: f64) -> f64 {
-        self.add(&item, group, BACK_OFF_MAX, Duration::from_secs_f64(now)).as_secs_f64()
+    fn fail(&mut self, item: usize, failed: Item, now: f64) -> f64 {
+        self.add(&item, failed.group, failed.writes, BACK_OFF_MAX, Duration::from_secs_f64(now)).as_secs_f64()
     }
 
     fn succeed(&mut self, item: usize) -> Vec<usize> {
@@ -118,11 +118,11 @@ struct ClientGo {
 }
 
 impl Rule for ClientGo {
-    fn flow(&self, _group: WriteGroup) -> u64 {
+    fn flow(&self, _group: RetryGroup) -> u64 {
         0
     }
 
-    fn fail(&mut self, item: usize, _group: WriteGroup, now: f64) -> f64 {
+    fn fail(&mut self, item: usize, _failed: Item, now: f64) -> f64 {
         let back_off = (0.005 * 2_f64.powi(self.failures[item])).min(1_000.0);
         self.failures[item] += 1;
         self.tokens = (self.tokens + (now - self.filled_at) * 10.0).min(100.0) - 1.0;
@@ -232,7 +232,7 @@ fn play(outage: &Outage, rule: &mut dyn Rule, end_min: f64) -> Played {
             Event::Ends { item, has_succeeded: false } => {
                 queue.done(rule.flow(outage.items[item].group));
                 played.failures.push((now, outage.items[item].writes));
-                let due_at = after(rule.fail(item, outage.items[item].group, now));
+                let due_at = after(rule.fail(item, outage.items[item], now));
                 let was_woken = phases[item] == Phase::Busy { is_woken: true };
                 phases[item] = Phase::WaitsUntil(due_at);
                 events.insert((due_at, Event::IsDue(item)));
@@ -278,7 +278,7 @@ struct Comparison {
 fn compare(outage: &Outage) -> Comparison {
     let client_go = || ClientGo { failures: vec![0; outage.items.len()], tokens: 100.0, filled_at: 0.0 };
     let reference_end = play(outage, &mut client_go(), 0.0).ended_at;
-    let ours = play(outage, &mut FailedWrites::default(), reference_end);
+    let ours = play(outage, &mut FailedAttempts::default(), reference_end);
     // Items that never recover go on failing, so both sides count for the same time.
     let end = ours.ended_at.max(reference_end);
     let reference = play(outage, &mut client_go(), end);
@@ -319,7 +319,9 @@ fn d14_never_later_or_louder_than_the_reference() {
         let comparison = compare(&outage);
         let Comparison { after_repair, failed_writes, .. } = comparison;
         let is_later = after_repair.ours > RATIO_MAX * after_repair.reference + LUCK_S;
-        let is_louder = failed_writes.ours > RATIO_MAX * failed_writes.reference;
+        // The reference has no probe, and can take 17 minutes to notice a repair.
+        let probes = outage.items[0].writes as f64 * outage.repaired_at / 60.0;
+        let is_louder = failed_writes.ours > RATIO_MAX * failed_writes.reference + probes;
         if is_louder || is_later && seed != KNOWN_LATER {
             let items = outage.items.len();
             worse.push(format!(

@@ -4,6 +4,6 @@
 mod beside_reference;
 mod breaker;
 mod bulkheads;
-mod failed_writes;
+mod failed_attempts;
 mod scheduler;
 mod write_bulkhead;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gc_api::{Outcome, Target, Why};
 use gc_fair::{
-    Decision, Ending, Job, LATE_AFTER, NextRun, RequestEnd, Schedule, Scheduler, Work, WriteGroup,
+    Decision, Ending, Job, LATE_AFTER, NextRun, RequestEnd, RetryGroup, Schedule, Scheduler, Work,
 };
 
 const NOW: Duration = Duration::ZERO;
@@ -22,7 +22,7 @@ fn failed_write(retry_after: Option<Duration>) -> Ending {
     let outcome =
         retry_after.map_or(Outcome::Retry("500".into()), |delay| Outcome::RetryAfter(delay, "429".into()));
     let Ending::Failed(mut failure) = Ending::new(outcome, retry_after) else { panic!("it has failed") };
-    failure.write_group = Some(WriteGroup { resource: 0, namespace: 0 });
+    failure.retry_group = Some(RetryGroup { resource: 0, namespace: 0 });
     Ending::Failed(failure)
 }
 

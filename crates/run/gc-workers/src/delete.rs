@@ -1,7 +1,5 @@
 //! Runs a [`DeleteAttempt`]: passes its requests on, and the replies back.
 
-use std::time::Duration;
-
 use gc_api::{Outcome, Reply, Request, Step};
 use gc_core::DeleteAttempt;
 use gc_core::recording::{AttemptId, AttemptStep};
@@ -9,7 +7,6 @@ use gc_fair::{Class, Ending, Work};
 use gc_graph::Uid;
 
 use crate::conflicts;
-use crate::flows::write_group;
 use crate::host::{Host, Report};
 use crate::not_sent::NotSent;
 use crate::owner_reads::{Next, OwnerReads};
@@ -23,12 +20,6 @@ const DELETE_CONFLICTS_MIN: usize = 5;
 /// Limits the retries of a long attempt after conflicts, because each retry may read all owners again (F2). The first
 /// retry is cheap, because it uses the cached proofs of absence.
 const LONG_CONFLICTS_MAX: usize = 1;
-
-/// The last write that an attempt has sent.
-struct SentWrite {
-    /// Set if it has got a 429.
-    retry_after: Option<Duration>,
-}
 
 /// Runs one attempt. Returns `None` if the program stops first.
 pub(crate) async fn attempt_to_delete(host: &impl Host, uid: &Uid) -> Option<Ending> {
@@ -58,7 +49,7 @@ async fn run_delete<H: Host>(host: &H, uid: &Uid, mut turn: Option<H::Token<'_>>
     let mut reply = None;
     let mut conflicts = 0;
     let mut rejected_deletes = Vec::new();
-    let mut last_write = None;
+    let mut retry_after = None;
     let outcome = loop {
         let next = step(host, recorded, reply.take(), |state, now, reply| attempt.step(state, now, reply));
         recorded = AttemptStep::next(AttemptId::Delete(uid.clone()));
@@ -103,7 +94,7 @@ async fn run_delete<H: Host>(host: &H, uid: &Uid, mut turn: Option<H::Token<'_>>
                     Err(not_sent) => break not_sent.outcome(&request),
                 };
                 if slot.is_some() {
-                    last_write = Some(SentWrite { retry_after: answer.retry_after() });
+                    retry_after = answer.retry_after();
                 }
                 drop(slot);
                 report_refusal(host, &request, &answer);
@@ -120,17 +111,7 @@ async fn run_delete<H: Host>(host: &H, uid: &Uid, mut turn: Option<H::Token<'_>>
             }
         }
     };
-    Some(ending_of(host, uid, outcome, last_write))
-}
-
-/// An attempt that fails after a write counts as a failed write.
-fn ending_of(host: &impl Host, uid: &Uid, outcome: Outcome, last_write: Option<SentWrite>) -> Ending {
-    let Some(write) = last_write else { return Ending::new(outcome, None) };
-    let mut ending = Ending::new(outcome, write.retry_after);
-    if let Ending::Failed(failure) = &mut ending {
-        failure.write_group = write_group(host, uid);
-    }
-    ending
+    Some(Ending::new(outcome, retry_after))
 }
 
 /// Returns the reason for the retry, with advice, if an attempt has failed because its object keeps changing (D11).

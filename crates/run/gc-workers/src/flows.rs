@@ -1,7 +1,7 @@
 //! What the graph says about the cost of an object, and about the tenant who pays for it (F2).
 
 use gc_api::HUGE_OBJECT_THRESHOLD;
-use gc_fair::WriteGroup;
+use gc_fair::RetryGroup;
 use gc_graph::{Graph, Uid};
 
 use crate::host::Host;
@@ -21,11 +21,11 @@ pub(crate) fn flow_in(host: &impl Host, graph: &Graph, object: &Uid) -> u64 {
 }
 
 /// The kind and the flow of an object. `None` if it has left the graph.
-pub(crate) fn write_group(host: &impl Host, object: &Uid) -> Option<WriteGroup> {
+pub(crate) fn retry_group(host: &impl Host, object: &Uid) -> Option<RetryGroup> {
     let state = host.state();
     let node = state.graph().get(object)?;
     let resource = host.hash((node.api_version(), node.kind()));
-    Some(WriteGroup { resource, namespace: flow_in(host, state.graph(), object) })
+    Some(RetryGroup { resource, namespace: flow_in(host, state.graph(), object) })
 }
 
 /// Whether this object has more than [`HUGE_OBJECT_THRESHOLD`] owner references, according to the graph.

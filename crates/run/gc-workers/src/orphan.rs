@@ -5,10 +5,10 @@ use std::time::Duration;
 use gc_api::{Outcome, Reply, Request};
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{FoundDependents, OrphanAttempt, OrphanStep, Reason, State};
-use gc_fair::{Class, Ending, Failure, SearchStatus};
+use gc_fair::{Class, Ending, SearchStatus};
 use gc_graph::Uid;
 
-use crate::flows::{is_huge, write_group};
+use crate::flows::is_huge;
 use crate::host::{Host, Report};
 use crate::not_sent::NotSent;
 use crate::permits::take_slot;
@@ -30,18 +30,10 @@ pub(crate) async fn attempt_to_orphan(host: &impl Host, uid: &Uid) -> Option<End
         Err(delay) => Ending::Blocked(delay, "other owners of its namespace go first".into()),
     };
     if let Ending::Failed(failure) = &mut ending {
-        count_as_failed_write(host, uid, failure);
-    }
-    Some(ending)
-}
-
-/// Each failed attempt of an owner in the graph counts as a failed write. After a sweep, the owner may have left the graph.
-fn count_as_failed_write(host: &impl Host, uid: &Uid, failure: &mut Failure) {
-    failure.write_group = write_group(host, uid);
-    if failure.write_group.is_some() {
         failure.back_off_max = host.state().back_off_limit(uid).unwrap_or(failure.back_off_max);
         host.report(Report::OrphaningFails(uid, &failure.reason));
     }
+    Some(ending)
 }
 
 async fn run_orphan(host: &impl Host, uid: &Uid) -> Option<Ending> {
@@ -57,6 +49,7 @@ async fn run_orphan(host: &impl Host, uid: &Uid) -> Option<Ending> {
     let mut reply = None;
     let mut is_replayable = true;
     let mut retry_after = None;
+    let mut failed_releases = 0;
     let outcome = loop {
         // A recording does not have the outcome of a release that was put off, so a replay would end this attempt
         // differently. Leave out that last step, which changes no state.
@@ -89,14 +82,21 @@ async fn run_orphan(host: &impl Host, uid: &Uid) -> Option<Ending> {
             OrphanStep::Release(releases) => {
                 for released in release_all(host, uid, &releases).await {
                     host.report(Report::Released(&released.dependent, &released.outcome));
-                    is_replayable &= !released.was_put_off;
+                    let was_sent = !released.was_put_off;
+                    failed_releases +=
+                        usize::from(was_sent && !matches!(released.outcome, Outcome::Forget(_)));
+                    is_replayable &= was_sent;
                     retry_after = retry_after.max(released.retry_after);
                     attempt.released(&released.dependent, released.outcome);
                 }
             }
         }
     };
-    Some(Ending::new(outcome, retry_after))
+    let mut ending = Ending::new(outcome, retry_after);
+    if let Ending::Failed(failure) = &mut ending {
+        failure.requests = failure.requests.max(failed_releases);
+    }
+    Some(ending)
 }
 
 /// With a fixed delay, such as that of a postponed request, an operator would go on replacing late dependents at a fixed rate.

@@ -7,6 +7,7 @@ use gc_fair::{Ending, Job, Schedule};
 use gc_graph::Uid;
 
 use crate::delete::attempt_to_delete;
+use crate::flows::retry_group;
 use crate::host::Host;
 use crate::orphan::attempt_to_orphan;
 use crate::queues::queue_now;
@@ -26,10 +27,14 @@ pub fn jobs(concurrent_syncs: usize) -> impl Iterator<Item = Job> {
 
 /// Runs one attempt. Returns `None` if the program stops first.
 pub async fn attempt(host: &impl Host, job: Job, object: &Uid) -> Option<Ending> {
-    match job {
-        Job::Delete => attempt_to_delete(host, object).await,
-        Job::Orphan => attempt_to_orphan(host, object).await,
+    let mut ending = match job {
+        Job::Delete => attempt_to_delete(host, object).await?,
+        Job::Orphan => attempt_to_orphan(host, object).await?,
+    };
+    if let Ending::Failed(failure) = &mut ending {
+        failure.retry_group = retry_group(host, object);
     }
+    Some(ending)
 }
 
 /// Asks the scheduler when `object` runs next, and queues the objects that it wakes. `retries` is the number of retries

@@ -50,7 +50,9 @@ pub enum Fault {
 pub struct Cost {
     /// The time until all deletions have ended.
     pub time: Duration,
-    /// The requests that have failed.
+    /// The requests until then.
+    pub requests: u32,
+    /// Those of them that have failed.
     pub failed_requests: u32,
 }
 
@@ -88,12 +90,13 @@ pub(super) struct Gateway {
     outage: Outage,
     began_at: Duration,
     chance: Random,
+    requests: u32,
     failed_requests: u32,
 }
 
 impl Gateway {
     pub(super) fn new(outage: Outage, seed: u64, now: Duration) -> Gateway {
-        Gateway { outage, began_at: now, chance: Random::apart(seed, 41), failed_requests: 0 }
+        Gateway { outage, began_at: now, chance: Random::apart(seed, 41), requests: 0, failed_requests: 0 }
     }
 
     /// How long a request takes, and its reply if it fails.
@@ -117,12 +120,13 @@ impl Gateway {
             Fault::WritesFail => (latency, is_write.then(|| Reply::Failed("500".into()))),
             Fault::Forbidden => (latency, Some(Reply::Refused("403".into()))),
         };
+        self.requests += 1;
         self.failed_requests += u32::from(failure.is_some());
         (time, failure)
     }
 
     /// The cost if the deletions have ended `now`.
     pub(super) fn cost(&self, now: Duration) -> Cost {
-        Cost { time: now - self.began_at, failed_requests: self.failed_requests }
+        Cost { time: now - self.began_at, requests: self.requests, failed_requests: self.failed_requests }
     }
 }

@@ -1,4 +1,4 @@
-//! Limits the retries of writes that keep failing, and yet finds out soon that they work again (D14, F1).
+//! Limits the retries of attempts that keep failing, and yet finds out soon that they work again (D14, F1).
 
 use std::collections::BTreeMap;
 use std::f64::consts::GOLDEN_RATIO;
@@ -14,20 +14,25 @@ pub const BACK_OFF_MAX: Duration = Duration::from_secs(1_000);
 /// The time between two retries. client-go has 100 ms; the rest pays for probes and recoveries.
 const RETRY_SPACING: Duration = Duration::from_millis(125);
 /// So many objects need not take turns. The burst of client-go's token bucket lasts for as many.
-const BURST_OBJECTS: f64 = 12.0;
+const BURST_OBJECTS: u32 = 12;
 /// The pause after the first probe.
 const PROBE_PAUSE_MIN: Duration = Duration::from_secs(1);
+/// A repair is noticed within this time, although the back-off can be 17 minutes.
+const PROBE_PAUSE_MAX: Duration = Duration::from_secs(60);
+/// The time that each request of a retry counts for, if it has many. The rate limit of kube-controller-manager spaces
+/// its requests by half of this, and the rest pays for probes.
+const REQUEST_SPACING: Duration = Duration::from_millis(50);
 /// With two, the retries in flight double until all workers are busy.
 const RETRIES_PER_RECOVERY: usize = 2;
 /// If an object fails right after another has recovered, the outage may come and go. Its back-off returns to this.
 const BACK_OFF_AFTER_RECOVERY: Duration = Duration::from_secs(10);
 
-/// Decides when the objects of one queue are retried whose writes have failed. `T` identifies an object.
+/// Decides when the objects of one queue are retried whose attempts have failed. `T` identifies an object.
 ///
 /// Each waits for its exponential back-off, and for its turn. Two things end that wait early: the object of a resource
 /// that began to fail last is a *probe*, and each object that recovers brings two more.
 #[derive(Clone, Debug)]
-pub struct FailedWrites<T> {
+pub struct FailedAttempts<T> {
     resources: BTreeMap<u64, Lines<T>>,
     objects: HashMap<T, Failure>,
     /// Grows with each rank that is given out.
@@ -36,7 +41,7 @@ pub struct FailedWrites<T> {
 
 /// The resource and the namespace of an object, as numbers that the caller chooses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct WriteGroup {
+pub struct RetryGroup {
     /// Identifies the resource.
     pub resource: u64,
     /// Identifies the namespace.
@@ -45,8 +50,10 @@ pub struct WriteGroup {
 
 #[derive(Clone, Copy, Debug)]
 struct Failure {
-    group: WriteGroup,
+    group: RetryGroup,
     rank: i64,
+    /// The part of the retries' time that its next attempt uses up.
+    cost: Duration,
     back_off: Duration,
     due_at: Duration,
 }
@@ -68,16 +75,25 @@ struct Probe<T> {
     due_at: Duration,
 }
 
-impl<T> Default for FailedWrites<T> {
+impl<T> Default for FailedAttempts<T> {
     fn default() -> Self {
-        FailedWrites { resources: BTreeMap::new(), objects: HashMap::new(), rank: 0 }
+        FailedAttempts { resources: BTreeMap::new(), objects: HashMap::new(), rank: 0 }
     }
 }
 
-impl<T: Clone + Eq + Hash> FailedWrites<T> {
-    /// Notes a failed write, and returns the delay of the object's next attempt. An attempt before its time, such as a
-    /// probe, neither postpones the next one nor lengthens the back-off.
-    pub fn add(&mut self, object: &T, group: WriteGroup, back_off_max: Duration, now: Duration) -> Duration {
+impl<T: Clone + Eq + Hash> FailedAttempts<T> {
+    /// Notes a failed attempt, and returns the delay of the next one, which will repeat this number of `requests`. An
+    /// attempt before its time, such as a probe, neither postpones the next one nor lengthens the back-off.
+    pub fn add(
+        &mut self,
+        object: &T,
+        group: RetryGroup,
+        requests: usize,
+        back_off_max: Duration,
+        now: Duration,
+    ) -> Duration {
+        let cost =
+            REQUEST_SPACING.saturating_mul(u32::try_from(requests).unwrap_or(u32::MAX)).max(RETRY_SPACING);
         let known = self.objects.get(object).copied();
         let group = known.map_or(group, |failure| failure.group);
         let no_lines = || Lines { namespaces: BTreeMap::new(), arrivals: 0.0, probe: None };
@@ -86,19 +102,23 @@ impl<T: Clone + Eq + Hash> FailedWrites<T> {
             // The first object keeps the times of client-go. The others fill the gaps between those times evenly.
             let jitter = (lines.arrivals * GOLDEN_RATIO).fract().exp2();
             lines.arrivals += 1.0;
-            lines.probe = Some(Probe { object: object.clone(), pause: PROBE_PAUSE_MIN / 2, due_at: now });
+            // An early probe would repeat all requests of a large attempt.
+            let wait = (cost - RETRY_SPACING) / 2;
+            let pause = wait.max(PROBE_PAUSE_MIN / 2);
+            lines.probe = Some(Probe { object: object.clone(), pause, due_at: now + wait });
             self.rank += 1;
-            Failure { group, rank: -self.rank, back_off: BACK_OFF_MIN.mul_f64(jitter), due_at: now }
+            Failure { group, rank: -self.rank, cost, back_off: BACK_OFF_MIN.mul_f64(jitter), due_at: now }
         });
         lines.namespaces.entry(group.namespace).or_default().insert(failure.rank, object.clone());
+        failure.cost = cost;
         // The object counts for its own turn.
         self.objects.insert(object.clone(), failure);
-        let turn = self.turn(group);
+        let turn = self.turn(&failure);
         // The limit may be lower than at the last failure.
         failure.due_at = failure.due_at.min(now + back_off_max.max(turn));
         if failure.due_at <= now {
             failure.due_at = now + failure.back_off.min(back_off_max).max(turn);
-            failure.back_off = (2 * failure.back_off).min(BACK_OFF_MAX);
+            failure.back_off = (2 * failure.back_off).min(back_off_max).max(failure.back_off);
         }
         self.objects.insert(object.clone(), failure);
         failure.due_at - now
@@ -106,37 +126,42 @@ impl<T: Clone + Eq + Hash> FailedWrites<T> {
 
     /// How long the retries of others take between two of an object. All objects share half of the retries equally. The
     /// resources share the other half, and then their namespaces, so that many failures hardly delay a few.
-    fn turn(&self, group: WriteGroup) -> Duration {
+    fn turn(&self, &Failure { group, cost, .. }: &Failure) -> Duration {
         let Some(lines) = self.resources.get(&group.resource) else { return Duration::ZERO };
         let in_line = lines.namespaces.get(&group.namespace).map_or(1, BTreeMap::len);
         let sharers = self.resources.len() as f64 * lines.namespaces.len() as f64 * in_line as f64;
         let share = (1.0 / self.objects.len() as f64).midpoint(1.0 / sharers);
-        let retries_between = (1.0 / share - BURST_OBJECTS).max(0.0);
-        RETRY_SPACING.mul_f64(retries_between)
+        cost.div_f64(share).saturating_sub(RETRY_SPACING * BURST_OBJECTS)
     }
 
-    /// When [`FailedWrites::due_probes`] may next return an object.
+    /// When [`FailedAttempts::due_probes`] may next return an object.
     pub fn next_probe_at(&self) -> Option<Duration> {
         self.resources.values().filter_map(|lines| Some(lines.probe.as_ref()?.due_at)).min()
     }
 
-    /// The probes to try now. Their pauses double until they are as long as a turn. Call this once a second.
+    /// The probes to try now. Their pauses double up to a minute. Until then, a probe is left out if its turn comes as
+    /// soon. Call this once a second.
     pub fn due_probes(&mut self, now: Duration) -> Vec<T> {
         let mut probes = Vec::new();
-        for probe in self.resources.values_mut().filter_map(|lines| lines.probe.as_mut()) {
-            if probe.due_at <= now {
-                probe.pause *= 2;
-                probe.due_at = now + probe.pause;
-                probes.push(probe.clone());
+        for Lines { namespaces, probe, .. } in self.resources.values_mut() {
+            let Some(probe) = probe.as_mut().filter(|probe| probe.due_at <= now) else { continue };
+            probe.pause = (2 * probe.pause).min(PROBE_PAUSE_MAX).max(probe.pause);
+            probe.due_at = now + probe.pause;
+            if PROBE_PAUSE_MAX <= probe.pause
+                && !self.objects.contains_key(&probe.object)
+                && let Some(other) = namespaces.values().flat_map(BTreeMap::values).next()
+            {
+                probe.object = other.clone();
             }
+            probes.push(probe.clone());
         }
-        probes.retain(|probe| {
-            self.objects.get(&probe.object).is_some_and(|it| probe.pause < self.turn(it.group))
+        probes.retain(|Probe { object, pause, .. }| {
+            self.objects.get(object).is_some_and(|it| PROBE_PAUSE_MAX <= *pause || *pause < self.turn(it))
         });
         probes.into_iter().map(|probe| probe.object).collect()
     }
 
-    /// Notes that an object needs no retry. If its write had failed, returns the objects to try at once. They leave
+    /// Notes that an object needs no retry. If it had failed, returns the objects to try at once. They leave
     /// their line, and return to its end if they fail again, so that they do not take each turn. Objects for which
     /// `may_wake` returns false keep their times.
     pub fn recover(&mut self, object: &T, may_wake: impl Fn(&T) -> bool) -> Vec<T> {
@@ -169,7 +194,7 @@ impl<T: Clone + Eq + Hash> FailedWrites<T> {
     }
 
     fn leave_line(&mut self, failure: &Failure) {
-        let WriteGroup { resource, namespace } = failure.group;
+        let RetryGroup { resource, namespace } = failure.group;
         let Some(lines) = self.resources.get_mut(&resource) else { return };
         let line = lines.namespaces.entry(namespace).or_default();
         line.remove(&failure.rank);
