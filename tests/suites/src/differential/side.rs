@@ -78,6 +78,11 @@ impl Side {
         self.rig.api()
     }
 
+    /// A new client with the user and the permissions of the collector.
+    pub fn api_of_collector(&self) -> Result<Api> {
+        Api::load(&self.rig.daemon_kubeconfig())
+    }
+
     /// Returns a proxy for the server, and a collector's kubeconfig that leads through it.
     pub fn start_proxy(&self) -> Result<(Proxy, PathBuf)> {
         let proxy = Proxy::start(self.rig.address(), 0)?;

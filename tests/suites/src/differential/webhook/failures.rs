@@ -27,13 +27,27 @@ const COUNTED_FOR: Duration = Duration::from_secs(30);
 /// The number of changes of a refused pod, for 80 s.
 const CHANGES: u32 = 40;
 
-pub struct Failure {
+/// `S` is what the case needs of a side.
+pub struct Failure<S = Api> {
     pub description: &'static str,
     pub unit: &'static str,
     /// How far the measurement itself can be off.
     pub resolution: f64,
     /// Gets the name for its namespace.
-    pub play: fn(&Api, &str) -> Result<f64>,
+    pub play: fn(&S, &str) -> Result<f64>,
+}
+
+impl<S> Failure<S> {
+    /// Prints one line with both figures, and returns whether ours is good enough.
+    pub fn judge(&self, reference: f64, ours: f64, ratio_max: f64) -> bool {
+        let has_passed = ours <= reference * ratio_max + self.resolution;
+        let verdict = if has_passed { "ok" } else { "FAILED" };
+        println!(
+            "{verdict} {}: {ours:.1} {}, with the reference {reference:.1}",
+            self.description, self.unit
+        );
+        has_passed
+    }
 }
 
 pub const ALL: [Failure; 5] = [

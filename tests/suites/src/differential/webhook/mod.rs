@@ -2,6 +2,7 @@
 //! number of pods that an operator creates as replacements. Then compares deletions whose writes fail, or
 //! get a 429, and the load of new connections on a busy server.
 
+mod access;
 mod cases;
 mod failures;
 mod handshakes;
@@ -65,13 +66,15 @@ pub fn run(pair: &mut Pair, filter: &str, tally: &mut Tally) -> Result<()> {
             let daemon = (side.name == side_of_daemon).then_some(daemon.as_path());
             with_new_collector(side, daemon, |_| (failure.play)(side.api(), &format!("failure-{number}")))
         })?;
-        let has_passed = ours <= reference * TIME_RATIO_MAX + failure.resolution;
-        tally.add(has_passed);
-        let verdict = if has_passed { "ok" } else { "FAILED" };
-        println!(
-            "{verdict} {}: {ours:.1} {}, with the reference {reference:.1}",
-            failure.description, failure.unit
-        );
+        tally.add(failure.judge(reference, ours, TIME_RATIO_MAX));
+    }
+    for (number, case) in access::ALL.iter().enumerate().filter(|(_, case)| case.description.contains(filter))
+    {
+        let (reference, ours) = pair.both(|side| {
+            let daemon = (side.name == side_of_daemon).then_some(daemon.as_path());
+            with_new_collector(side, daemon, |_| (case.play)(side, &format!("access-{number}")))
+        })?;
+        tally.add(case.judge(reference, ours, TIME_RATIO_MAX));
     }
     for (number, overload) in overload::ALL.iter().enumerate() {
         if !overload.description.contains(filter) {

@@ -27,7 +27,7 @@ const WINDOW_S: u64 = 3;
 /// The label that chooses the webhook of a pod.
 const LABEL: &str = "outage";
 
-pub const ALL: [Failure; 5] = [
+pub const ALL: [Failure; 6] = [
     Failure {
         description: "outage: Background, 300 pods beside 20 namespaces whose webhook stays down",
         unit: "s after the repair",
@@ -45,6 +45,12 @@ pub const ALL: [Failure; 5] = [
         unit: "requests a minute",
         resolution: 0.0,
         play: |api, name| requests_beside_webhook(api, name, Orphan, Answer::Fail),
+    },
+    Failure {
+        description: "outage: Orphan, a webhook is down for 8 owners of 30 pods",
+        unit: "requests in the first 20 s",
+        resolution: 0.0,
+        play: requests_of_large_owners,
     },
     Failure {
         description: "outage: Orphan, a policy refuses 400 pods in 100 namespaces with 422",
@@ -88,6 +94,18 @@ fn requests_beside_webhook(api: &Api, name: &str, policy: Propagation, answer: A
     install_webhook(api, name, move || answer)?;
     let requests = count_requests(api, &tenants, policy)?;
     clean_up(api, name, &tenants)?;
+    Ok(requests)
+}
+
+fn requests_of_large_owners(api: &Api, name: &str) -> Result<f64> {
+    let tenant = Tenant::create(api, name.into(), 8, 30)?;
+    tenant.patch_pods(&json!({ "labels": { LABEL: name } }))?;
+    install_webhook(api, name, || Answer::Fail)?;
+    let before = requests_for_owners_and_pods(api)?;
+    tenant.delete_owners(Orphan)?;
+    interrupt::sleep(Duration::from_secs(20))?;
+    let requests = requests_for_owners_and_pods(api)? - before;
+    clean_up(api, name, &[tenant])?;
     Ok(requests)
 }
 

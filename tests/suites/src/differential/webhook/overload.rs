@@ -51,7 +51,7 @@ pub const ALL: [Overload; 5] = [
     },
 ];
 
-fn no_queue() -> Value {
+pub fn no_queue() -> Value {
     json!({ "type": "Reject" })
 }
 
@@ -62,6 +62,17 @@ fn short_queue() -> Value {
 /// All requests of the collector share the level, also its watches and the renewals of its Lease.
 fn with_three_seats(api: &Api, name: &str, policy: Propagation, limit_response: &Value) -> Result<Duration> {
     let tenant = Tenant::create(api, name.into(), 1, DEPENDENTS)?;
+    create_three_seats(api, name, limit_response, &["*"])?;
+
+    let time = time_to_delete(&tenant, policy)?;
+    ensure(policy != Orphan || tenant.lost_pods()? == 0, || "orphaned pods were deleted".into())?;
+    delete_level(api, name)?;
+    tenant.remove_all()?;
+    Ok(time)
+}
+
+/// Gives the collector's requests for these resources a priority level with three seats.
+pub fn create_three_seats(api: &Api, name: &str, limit_response: &Value, resources: &[&str]) -> Result<()> {
     // The default levels have about 250 shares of 600 seats.
     let limited = json!({
         "nominalConcurrencyShares": 1, "lendablePercent": 0, "borrowingLimitPercent": 0,
@@ -72,7 +83,7 @@ fn with_three_seats(api: &Api, name: &str, policy: Propagation, limit_response: 
     let rule = json!({
         "subjects": [{ "kind": "User", "user": { "name": DAEMON_USER } }],
         "resourceRules": [
-            { "verbs": ["*"], "apiGroups": ["*"], "resources": ["*"], "namespaces": ["*"], "clusterScope": true },
+            { "verbs": ["*"], "apiGroups": ["*"], "resources": resources, "namespaces": ["*"], "clusterScope": true },
         ],
     });
     let spec =
@@ -80,15 +91,14 @@ fn with_three_seats(api: &Api, name: &str, policy: Propagation, limit_response: 
     api.create(SCHEMAS, &json!({ "metadata": { "name": name }, "spec": spec }))?;
     interrupt::sleep(WARM_UP)?;
     let seats = format!("apiserver_flowcontrol_nominal_limit_seats{{priority_level=\"{name}\"}} 3\n");
-    ensure(api.metrics()?.contains(&seats), || "the priority level does not have three seats".into())?;
+    ensure(api.metrics()?.contains(&seats), || "the priority level does not have three seats".into())
+}
 
-    let time = time_to_delete(&tenant, policy)?;
-    ensure(policy != Orphan || tenant.lost_pods()? == 0, || "orphaned pods were deleted".into())?;
+pub fn delete_level(api: &Api, name: &str) -> Result<()> {
     for collection in [SCHEMAS, LEVELS] {
         api.delete(&format!("{collection}/{name}"), Background)?;
     }
-    tenant.remove_all()?;
-    Ok(time)
+    Ok(())
 }
 
 fn beside_busy_webhook(api: &Api, name: &str) -> Result<Duration> {

@@ -90,6 +90,10 @@ impl<'a> Tenant<'a> {
         Ok(self.live_owners()?.is_empty())
     }
 
+    pub fn first_pod_path(&self) -> String {
+        self.pod_path(self.first_pods.first().map_or("", String::as_str))
+    }
+
     pub fn patch_first_pod(&self, metadata: &Value) -> Result<()> {
         let Some(name) = self.first_pods.first() else { return Ok(()) };
         self.api.patch_existing(&self.pod_path(name), &json!({ "metadata": metadata }))
