@@ -164,19 +164,19 @@ pub const KNOWN: &[Known] = &[
     // Garbage with the finalizer `orphan` is deleted with Background, so its own dependents go too.
     core(
         "OrphanFinalizerIgnored",
-        0..2_000,
+        14..2_000,
         &[Check::Finalizers],
         &[Edit::Replace {
             file: "gc-core/src/collect/decision.rs",
             old: "policy_of_finalizers(|finalizer| self.live.has_finalizer(finalizer))",
-            new: "policy_of_finalizers(|it| it != crate::ORPHAN_FINALIZER && self.live.has_finalizer(it))",
+            new: "policy_of_finalizers(|it| it != gc_api::ORPHAN_FINALIZER && self.live.has_finalizer(it))",
         }],
     ),
     // The absent-owner cache is searched by UID only. So if one dependent looks for an owner in the wrong namespace,
     // the owner's valid dependents are deleted too (kubernetes/kubernetes#65200).
     core(
         "AbsenceByUid",
-        59..2_000,
+        64..2_000,
         &[Check::LiveOwner],
         &[
             Edit::Replace {
@@ -199,7 +199,7 @@ pub const KNOWN: &[Known] = &[
     // (kubernetes/kubernetes#77081, #89503).
     core(
         "EdgeNotLevel",
-        428..2_000,
+        499..2_000,
         &[Check::ReferenceLeft],
         &[Edit::Replace {
             file: CHANGES,
@@ -281,14 +281,14 @@ pub const KNOWN: &[Known] = &[
     // A new leader ignores the owners that the previous one has recorded (O4).
     core(
         "RecordNotInherited",
-        328..5_000,
+        416..5_000,
         &[Check::OrphanDeleted, Check::RecordClearedTooEarly],
         &[Edit::Replace { file: RECORD, old: "self.inherit(owners, view.now);", new: "" }],
     ),
     // An owner leaves the record although a list has failed.
     core(
         "FailedSweepClears",
-        239..5_000,
+        286..5_000,
         &[Check::RecordClearedTooEarly],
         &[Edit::Replace {
             file: SWEEP,
@@ -300,7 +300,7 @@ pub const KNOWN: &[Known] = &[
     // counts as deleted again with Background. The edits borrow the cache of failed reads to remember the refusal.
     core(
         "LastPolicyCounts",
-        41..5_000,
+        84..5_000,
         &[Check::OrphanDeleted],
         &[
             Edit::Insert {
@@ -334,10 +334,10 @@ pub const KNOWN: &[Known] = &[
     client(
         "DefinitionsIgnored",
         Mistake::DefinitionsIgnored,
-        662..2_000,
+        1_043..2_000,
         &[Check::OrphanedBeforeShown, Check::ForegroundTooEarly],
     ),
-    client("OrphaningWaitsBriefly", Mistake::OrphaningWaitsBriefly, 121..2_000, &[Check::OrphanedBeforeShown]),
+    client("OrphaningWaitsBriefly", Mistake::OrphaningWaitsBriefly, 147..2_000, &[Check::OrphanedBeforeShown]),
     client("MalformedFailsList", Mistake::MalformedFailsList, 25..2_000, &[Check::NoRest]),
     // After a conflict, the DELETE is repeated with the new version, even if the owner references have changed
     // (kubernetes/kubernetes#114603).
@@ -358,7 +358,7 @@ pub const KNOWN: &[Known] = &[
     // A finalizer is removed although a dependent has appeared since the attempt began.
     core(
         "DependentsNotAskedAgain",
-        162..2_000,
+        479..2_000,
         &[Check::ForegroundTooEarly],
         &[Edit::Insert {
             file: FOREGROUND,
@@ -369,7 +369,7 @@ pub const KNOWN: &[Known] = &[
     // A single 404 is accepted as proof that an object in the graph no longer exists (kubernetes/kubernetes#98471).
     core(
         "DeniedOnce",
-        330..2_000,
+        336..2_000,
         &[Check::FinalizerLeft, Check::OrphanedTooEarly, Check::LiveOwner, Check::ReferenceRemoved],
         &[Edit::Replace { file: REPLIES, old: "self.observed_at(coordinate).is_some()", new: "false" }],
     ),
@@ -402,7 +402,7 @@ pub const KNOWN: &[Known] = &[
     client(
         "ReadsFromCache",
         Mistake::ReadsFromCache,
-        218..2_000,
+        277..2_000,
         &[
             Check::LiveOwner,
             Check::ReferenceRemoved,
@@ -414,7 +414,7 @@ pub const KNOWN: &[Known] = &[
     // After an empty discovery response, all objects count as deleted (kubernetes/kubernetes#60037).
     core(
         "EmptyDiscoveryIsTruth",
-        128..5_000,
+        149..5_000,
         &[Check::LiveOwner, Check::ForegroundTooEarly, Check::NoRest],
         &[Edit::Insert {
             file: GRAPH_BUILDER,
@@ -432,14 +432,14 @@ pub const KNOWN: &[Known] = &[
     // collector's writes, the collector does not repeat them.
     core(
         "RestoreUnnoticed",
-        3_410..30_000,
+        7_049..30_000,
         &[Check::NotCollected, Check::FinalizerLeft, Check::ReferenceLeft, Check::LiveOwner, Check::Graph],
         &[Edit::Replace { file: MONITORS, old: "self.restores <= RESTORES_MAX", new: "false" }],
     ),
     // A resourceVersion decrease is detected only in lists, not in events, bookmarks or probes (S7).
     core(
         "OnlyListsCount",
-        2_609..30_000,
+        7_049..30_000,
         &[Check::NotCollected, Check::FinalizerLeft, Check::ReferenceLeft, Check::LiveOwner, Check::Graph],
         &[
             Edit::Replace { file: MONITORS, old: "self.version = self.version.max(version);", new: "" },
@@ -453,7 +453,7 @@ pub const KNOWN: &[Known] = &[
     // Objects that are missing from a relist stay in the graph.
     core(
         "ListsSweepNothing",
-        39..2_000,
+        46..2_000,
         &[Check::Graph, Check::NotCollected],
         &[Edit::Replace {
             file: GRAPH_BUILDER,
@@ -464,14 +464,14 @@ pub const KNOWN: &[Known] = &[
     client(
         "HalfListIsWhole",
         Mistake::HalfListIsWhole,
-        303..2_000,
+        336..2_000,
         &[Check::FinalizerLeft, Check::NoRest, Check::NotCollected],
     ),
     // After lists by namespace, the objects of a namespace that cannot be listed count as deleted (S11). The seeds
     // are those of `cargo test`, which must notice this bug.
     core(
         "UnlistableIsDeleted",
-        0..50,
+        6..50,
         &[Check::LiveOwner],
         &[Edit::Replace { file: CHANGES, old: "listed.contains(it)", new: "true" }],
     ),
@@ -481,5 +481,5 @@ pub const KNOWN: &[Known] = &[
     client("ExpireByName", Mistake::ExpireByName, 247..2_000, &[Check::ExpiredTooEarly]),
     client("ExpireAsObserved", Mistake::ExpireAsObserved, 1..2_000, &[Check::ExpiredTooEarly]),
     client("ExpireByOwnClock", Mistake::ExpireByOwnClock, 27..2_000, &[Check::ExpiredTooEarly]),
-    client("ExpireDeniedOnce", Mistake::ExpireDeniedOnce, 156..2_000, &[Check::ExpiredLeft]),
+    client("ExpireDeniedOnce", Mistake::ExpireDeniedOnce, 722..2_000, &[Check::ExpiredLeft]),
 ];
