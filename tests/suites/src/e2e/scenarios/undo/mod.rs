@@ -71,7 +71,6 @@ fn undo_on_default_server(world: &World<'_>) -> Result<()> {
         "terminating_namespace",
         "destroyed_disk",
         "deleted_volume",
-        "manual_volumes",
         "made_again",
         "stalled_rollouts",
         "stalled_daemons",
@@ -98,6 +97,8 @@ fn undo_on_default_server(world: &World<'_>) -> Result<()> {
     let _snapshot_controller = start_snapshot_controller(&lab.rig, lab.dir.path())?;
     // Alone, because the undo of a volume also reports the endangered claims of all other namespaces.
     lab.run(&["terminating_volume"])?;
+    // Alone, because the manual's function reads the watch cache, which may keep only 100 changes of PVCs.
+    lab.run(&["manual_volumes"])?;
     lab.run(&cases)?;
     lab.run(&[BESIDE_OPERATORS.as_slice(), &WITH_SNAPSHOTS].concat())?;
     lab.run(&later_cases)?;
