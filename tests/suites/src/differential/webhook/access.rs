@@ -24,14 +24,19 @@ use crate::support::rig::DAEMON_ACCOUNT;
 use crate::support::{interrupt, threads};
 
 const ROLES: &str = "/apis/rbac.authorization.k8s.io/v1/clusterroles";
-/// Twice the number of seats, so that a free seat is taken at once.
-const NEIGHBORS: usize = 6;
-/// If the neighbors' requests take this long, each request of the collector waits about as long for its seat.
-const SLOW_REQUEST: Duration = Duration::from_secs(1);
+/// Three of them always wait, so each request of the collector waits for about a second.
+const QUEUING: Neighbors = Neighbors { count: 6, request_time: Duration::from_secs(1) };
+/// One for each seat. More would be rejected all the time, and the API server would raise its `Retry-After` to 32 s. It
+/// gives a webhook 30 s at most.
+const FILLING: Neighbors = Neighbors { count: 3, request_time: Duration::from_secs(25) };
 const FULL_FOR: Duration = Duration::from_secs(100);
-/// A request that keeps its seat. The API server gives a webhook 30 s at most.
-const LONG_REQUEST: Duration = Duration::from_secs(25);
 const COUNTED_FOR: Duration = Duration::from_secs(60);
+
+/// Other clients of the collector's priority level.
+struct Neighbors {
+    count: usize,
+    request_time: Duration,
+}
 
 pub const ALL: [Failure<Side>; 3] = [
     Failure {
@@ -41,7 +46,7 @@ pub const ALL: [Failure<Side>; 3] = [
         play: time_in_queue,
     },
     Failure {
-        description: "access: Orphan, 5 pods, the priority level is full for 100 s",
+        description: "access: Orphan, one pod, the priority level is full for 100 s",
         unit: "s after the repair",
         // Both collectors ask once in each `Retry-After`, at different moments.
         resolution: 2.0,
@@ -59,7 +64,7 @@ fn time_in_queue(side: &Side, name: &str) -> Result<f64> {
     let tenant = Tenant::create(side.api(), name.into(), 1, 100)?;
     let queuing = json!({ "queues": 1, "handSize": 1, "queueLengthLimit": 500 });
     let time =
-        beside_neighbors(side, name, &json!({ "type": "Queue", "queuing": queuing }), SLOW_REQUEST, || {
+        beside_neighbors(side, name, &json!({ "type": "Queue", "queuing": queuing }), &QUEUING, || {
             let began = Instant::now();
             tenant.delete_owners(Foreground)?;
             wait_for_end(slice::from_ref(&tenant), Foreground, began, RECOVERY_DEADLINE)
@@ -69,8 +74,8 @@ fn time_in_queue(side: &Side, name: &str) -> Result<f64> {
 }
 
 fn time_after_full_level(side: &Side, name: &str) -> Result<f64> {
-    let tenant = Tenant::create(side.api(), name.into(), 1, 5)?;
-    let time = beside_neighbors(side, name, &no_queue(), LONG_REQUEST, || {
+    let tenant = Tenant::create(side.api(), name.into(), 1, 1)?;
+    let time = beside_neighbors(side, name, &no_queue(), &FILLING, || {
         tenant.delete_owners(Orphan)?;
         interrupt::sleep(FULL_FOR)?;
         ensure(!tenant.has_ended(Orphan)?, || "the priority level was not full".into())?;
@@ -82,36 +87,35 @@ fn time_after_full_level(side: &Side, name: &str) -> Result<f64> {
     Ok(time.as_secs_f64())
 }
 
-/// Calls `play` while other clients of the collector's priority level keep its three seats busy. Each of their requests
-/// takes `time`.
+/// Calls `play` while the neighbors keep the three seats of the collector's priority level busy.
 fn beside_neighbors<T>(
     side: &Side,
     name: &str,
     limit_response: &Value,
-    time: Duration,
+    neighbors: &Neighbors,
     play: impl FnOnce() -> Result<T>,
 ) -> Result<T> {
     let api = side.api();
     let neighbor = Tenant::create(api, format!("{name}-neighbor"), 1, 1)?;
-    install_slow_webhook(api, name, &neighbor.namespace, time)?;
+    install_slow_webhook(api, name, &neighbor.namespace, neighbors.request_time)?;
     create_three_seats(api, name, limit_response, &["pods", "configmaps"])?;
     let has_ended = AtomicBool::new(false);
     let keep_busy = || -> Result<()> {
         let neighbor = neighbor.first_pod_path();
         let api = side.api_of_collector()?;
         while !has_ended.load(Ordering::Relaxed) {
-            // The webhook refuses each patch, and a full level rejects it.
+            // The webhook refuses each patch.
             api.merge_patch(&neighbor, &json!({ "metadata": { "labels": { "busy": "yes" } } })).ok();
-            interrupt::sleep(Duration::from_millis(10))?;
+            interrupt::sleep(Duration::from_millis(1))?;
         }
         Ok(())
     };
     let played = thread::scope(|scope| {
-        let neighbors: Result<Vec<_>> =
-            (0..NEIGHBORS).map(|_| threads::spawn_scoped(scope, "neighbor", keep_busy)).collect();
+        let running: Result<Vec<_>> =
+            (0..neighbors.count).map(|_| threads::spawn_scoped(scope, "neighbor", keep_busy)).collect();
         let played = interrupt::sleep(WARM_UP).and_then(|()| play());
         has_ended.store(true, Ordering::Relaxed);
-        neighbors?.into_iter().try_for_each(|neighbor| threads::join(neighbor)?)?;
+        running?.into_iter().try_for_each(|neighbor| threads::join(neighbor)?)?;
         played
     })?;
     delete_level(api, name)?;
