@@ -48,10 +48,11 @@ const STACK_BYTES: usize = 4 << 20;
 /// the files lack, finishing beside the disk of a newer application, two saved claims of one name, a plain restore
 /// after `--replace`, a sync between the plan of `--replace` and its writes, a finish after a late Retain, a finalizer on
 /// newer disks, a newer application on an old disk, going back beside a substitute disk, an empty disk beside
-/// substitutes, two rotations of a Secret, and the advice to exchange a database with a finalizer.
-const RARE: [u64; 20] = [
+/// substitutes, two rotations of a Secret, the advice to exchange a database with a finalizer, and a PVC that a
+/// tenant has created for a lost PV.
+const RARE: [u64; 21] = [
     65, 97, 164, 766, 772, 1_025, 20_225, 20_664, 9_550, 117_452, 200_442, 128_558, 127_389, 128_861,
-    127_259, 129_025, 137_253, 144, 320, 710_308,
+    127_259, 129_025, 137_253, 144, 320, 710_308, 1_000_620,
 ];
 
 fn chosen_seeds() -> Option<Vec<u64>> {

@@ -121,10 +121,13 @@ impl Shell {
         if !told.contains("a snapshot is missing") {
             return Some(output);
         }
+        assert!(self.story.matches("a snapshot is missing").count() < 100, "it never ends:\n{}", self.story);
         let is_deletion = arguments.starts_with("delete");
+        let lacks_volume = told.contains("is gone or cannot be read");
         let is_hopeless = self.with(|world, _| {
             world.check.has_unfinished_run |= !is_deletion;
-            !world.setup.can_take_snapshots() || world.is_tenant || world.has_snapshot_without_disk
+            let lacks_disk = world.has_snapshot_without_disk || lacks_volume && world.setup.loses_first_disk;
+            !world.setup.can_take_snapshots() || world.is_tenant || lacks_disk
         });
         if self.had_error || self.insists_on_snapshots {
             return Some(output);

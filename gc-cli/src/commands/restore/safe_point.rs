@@ -28,7 +28,12 @@ pub(super) fn show_plan(disks: &[Disk], out: &mut Report<'_>) {
 
 /// Before the question, because the user may want to create a VolumeSnapshotClass first.
 pub(super) fn name_disks_without_class(disks: &[Disk], out: &mut Report<'_>) {
-    let names = claim_names(disks.iter().filter(|disk| disk.class.is_none()), out.style);
+    let without_class = disks.iter().filter(|disk| disk.class.is_none());
+    let names = claim_names(without_class.clone().filter(|disk| disk.volume.is_null()), out.style);
+    if !names.is_empty() {
+        out.tell(&format!("The PV of {names} is gone or cannot be read, so no snapshot can be taken."));
+    }
+    let names = claim_names(without_class.filter(|disk| !disk.volume.is_null()), out.style);
     if !names.is_empty() {
         out.tell(&format!("No VolumeSnapshotClass fits {names}, so no snapshot can be taken."));
     }
