@@ -110,9 +110,9 @@ fn wake_reads(host: &impl Host, scheduler: MutexGuard<'_, Scheduler<Uid>>, resou
     let is_contended = scheduler.is_contended(resource);
     drop(scheduler);
     if is_contended {
-        host.notify_all(Signal::RequestChanged)
+        host.notify_all(Signal::RequestChanged);
     } else {
-        host.notify_one(Signal::RequestChanged)
+        host.notify_one(Signal::RequestChanged);
     }
 }
 

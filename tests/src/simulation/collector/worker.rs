@@ -179,7 +179,7 @@ impl Collector {
         match next_run {
             NextRun::Never => queue.forget(&uid),
             NextRun::After(delay) | NextRun::RetryAfter(delay) => {
-                _ = queue.add_after(now, uid.clone(), delay)
+                _ = queue.add_after(now, uid.clone(), delay);
             }
             NextRun::RetryByQueue => _ = queue.add_rate_limited(now, uid.clone()),
         }
@@ -188,7 +188,7 @@ impl Collector {
         match ending {
             Ending::Finished(Outcome::Found(finding)) => self.findings.push_back(finding),
             Ending::Finished(Outcome::Enqueue(uids)) => {
-                gc_workers::queue_now(&*self.process, Job::Delete, &uids)
+                gc_workers::queue_now(&*self.process, Job::Delete, &uids);
             }
             _ => {}
         }
