@@ -12,8 +12,8 @@ finished_order() {
     k create -f - <<< '{"apiVersion": "db.example/v1", "kind": "Restore", "metadata": {"name": "old"}}'
     k patch restore/old --subresource status --type merge -p 'status: {conditions: [{type: Complete, status: "True"}]}'
     k delete database/db restore/old pvc/data --ignore-not-found
-    gc 0 undo database/db restore/old --yes --no-snapshot
-    gc 0 undo database/db restore/old --yes --no-snapshot
+    gc 2 undo database/db restore/old --yes --no-snapshot; said --include-finished
+    gc 2 undo database/db restore/old --yes --no-snapshot; said --include-finished
     gone restore/old || seq 10 > "../disks/$(volume old)/rows"
     has_rows
 }
