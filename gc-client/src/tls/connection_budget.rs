@@ -47,7 +47,7 @@ impl ConnectionBudget {
         loop {
             if let Some(id) = handshakes.begin(self.start.elapsed()) {
                 drop(handshakes);
-                // One handshake that ends can make room for several.
+                // The end of one handshake can let several others begin.
                 self.ended.notify_one();
                 return Some(self.permit(id));
             }
