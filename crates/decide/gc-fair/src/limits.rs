@@ -100,7 +100,7 @@ impl Class {
             Class::ReleaseThread => Limit {
                 share: Share::Most,
                 retry: Retry::ByCaller { delay: SECOND },
-                ..long_attempts(workers.saturating_mul(4))
+                ..long_attempts(workers.saturating_mul(12))
             },
             // References can name one slow object with thousands of UIDs. Waiting for its read could occupy all workers.
             // The step is usually enough for one read.

@@ -29,7 +29,7 @@ use std::time::Duration;
 use gc_api::{ApiResource, Target};
 use hashbrown::HashMap;
 
-use crate::breaker::{Admission, CircuitBreaker, RequestEnd};
+use crate::breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
 use crate::bulkheads::{Bulkheads, Slot};
 use crate::ending::{Ending, Failure};
 use crate::failed_attempts::FailedAttempts;
@@ -43,6 +43,8 @@ const READ_WAIT_MAX: Duration = Duration::from_millis(50);
 /// How long a worker waits for the slot of a write before it turns to other objects. Without a webhook, a slot is free
 /// within milliseconds, and waiting is cheaper than a second attempt.
 const WRITE_WAIT_MAX: Duration = Duration::from_millis(100);
+/// Each worker may have this many release threads while releases are quick. More would only cost memory.
+const QUICK_RELEASE_THREADS: usize = 4;
 /// An object without a slot for its write is woken when one is free, or runs after this time.
 const BLOCKED_WRITE_DELAY: Duration = Duration::from_secs(1_000);
 /// An object that still needs a broken resource is retried within this time, which exceeds the longest back-off.
@@ -55,6 +57,10 @@ pub struct Scheduler<T> {
     /// The owners that a worker reads for all, each with the time at which it began.
     owner_reads: Vec<(Target, Duration)>,
     bulkheads: Bulkheads<u64>,
+    /// The number of release threads while releases are quick, and while they are slow.
+    release_threads: (usize, usize),
+    /// Until this time, releases count as slow, because one has just been late.
+    releases_slow_until: Duration,
     write_bulkhead: WriteBulkhead<T>,
     failed_deletes: FailedAttempts<T>,
     failed_orphans: FailedAttempts<T>,
@@ -155,12 +161,13 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
     /// `workers` is the value of `--concurrent-gc-syncs`. At most `release_threads_max` additional threads release
     /// dependents, for example because the process may open only a few files.
     pub fn new(workers: usize, release_threads_max: usize) -> Scheduler<T> {
-        let mut bulkheads = Bulkheads::new(workers);
-        bulkheads.cap(Class::ReleaseThread, release_threads_max);
+        let quick_threads = workers.saturating_mul(QUICK_RELEASE_THREADS).min(release_threads_max);
         Scheduler {
             breaker: CircuitBreaker::new(workers),
             owner_reads: Vec::new(),
-            bulkheads,
+            bulkheads: Bulkheads::new(workers),
+            release_threads: (quick_threads, release_threads_max),
+            releases_slow_until: Duration::ZERO,
             write_bulkhead: WriteBulkhead::new(workers),
             failed_deletes: FailedAttempts::default(),
             failed_orphans: FailedAttempts::default(),
@@ -176,6 +183,10 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
             Work::Write(_) => Decision::Start(Permit { timeout: WRITE_TIMEOUT, ..Permit::new(now) }),
             Work::WriteSlot(target, object) => self.admit_write(target, object, asked_at, now),
             Work::Slow { class, namespace, name } => {
+                if class == Class::ReleaseThread {
+                    let (quick, slow) = self.release_threads;
+                    self.bulkheads.cap(class, if now < self.releases_slow_until { slow } else { quick });
+                }
                 Decision::of_slot(self.bulkheads.take_for_object(class, &namespace, name, now), now)
             }
             Work::ManyOwners(namespace) => {
@@ -241,6 +252,10 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
                 self.write_bulkhead.release(target, now.saturating_sub(permit.began_at));
             }
             Work::Slow { .. } | Work::ManyOwners(_) => {
+                let is_release = matches!(work, Work::Slow { class: Class::ReleaseThread, .. });
+                if is_release && permit.began_at + LATE_AFTER <= now {
+                    self.releases_slow_until = now + LATE_AFTER;
+                }
                 if let Some(slot) = permit.slot {
                     self.bulkheads.release(slot);
                 }

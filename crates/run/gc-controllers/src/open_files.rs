@@ -57,7 +57,7 @@ pub(crate) fn for_searches(limit: u64) -> u64 {
 /// The number of additional connections for releases, which may wait for a webhook. With a low `limit`, watches need
 /// the files more urgently.
 pub fn for_slow_releases(limit: u64, workers: usize) -> usize {
-    if limit < 4_096 { 0 } else { workers.saturating_mul(4).min(256) }
+    if limit < 4_096 { 0 } else { workers.saturating_mul(12).min(256) }
 }
 
 /// The number of watches that fit into `limit`, after file descriptors are reserved for searches, for `OTHER_FILES`,
