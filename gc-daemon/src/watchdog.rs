@@ -17,7 +17,7 @@ pub fn start(health: Arc<Health>) {
         loop {
             let liveness = health.livez(Instant::now());
             if liveness.code() != 200 {
-                warn!("the event loop makes no progress, so systemd will restart this process");
+                warn!("the event loop or the workers make no progress, so systemd will restart this process");
             } else if let Err(error) = sd_notify::notify(&[NotifyState::Watchdog]) {
                 warn!("cannot reach the watchdog of systemd, which will restart this process: {error}");
             }

@@ -1,5 +1,5 @@
-//! The health checks. They report whether the event loop makes progress, whether garbage collection is running, and
-//! which kinds have not been listed yet.
+//! The health checks. They report whether the event loop and the workers make progress, whether garbage collection is
+//! running, and which kinds have not been listed yet.
 //!
 //! The event loop calls [`Health::beat`], and the HTTP server calls [`Health::livez`] and [`Health::readyz`]. Locks are
 //! held only for microseconds, so the event loop and the HTTP server do not delay each other.
@@ -24,6 +24,10 @@ use crate::volumes::VolumeReports;
 /// normally sends a heartbeat every second, and restarting the process loses no work (S6).
 const BEAT_LIMIT: Duration = Duration::from_secs(60);
 
+/// The same for workers that are busy and end no request. One request can take two minutes with all its timeouts, and a
+/// low rate limit adds to that.
+const WORKERS_STUCK_LIMIT: Duration = Duration::from_secs(600);
+
 /// The maximum number of kind names in a response, to keep probe messages short. If all aggregated APIs are down,
 /// hundreds of kinds can fail to list.
 const NAMED_KINDS_MAX: usize = 20;
@@ -32,6 +36,7 @@ const NAMED_KINDS_MAX: usize = 20;
 #[derive(Debug)]
 pub struct Health {
     last_beat: Mutex<Instant>,
+    workers_stuck_for: Mutex<Duration>,
     state: Mutex<State>,
     would_hold: WouldHold,
     garbage: Garbage,
@@ -103,6 +108,7 @@ impl Health {
         let state = State { not_ready: Some("starting".to_owned()), ..State::default() };
         Health {
             last_beat: Mutex::new(now),
+            workers_stuck_for: Mutex::default(),
             state: Mutex::new(state),
             would_hold: WouldHold::default(),
             garbage: Garbage::default(),
@@ -129,6 +135,11 @@ impl Health {
     pub fn beat(&self, now: Instant) {
         let mut last = lock(&self.last_beat);
         *last = now.max(*last);
+    }
+
+    /// Records how long workers have been busy without ending a request or an attempt.
+    pub fn set_workers_stuck_for(&self, time: Duration) {
+        *lock(&self.workers_stuck_for) = time;
     }
 
     /// Records that garbage collection has started or resumed.
@@ -269,10 +280,16 @@ impl Health {
         let result = if silence < BEAT_LIMIT { Ok(String::new()) } else { Err(Failure(stuck)) };
         // `ping` always succeeds. kube-controller-manager has it, too.
         let ping = Check { name: "ping", result: Ok(String::new()) };
-        Report { checks: vec![ping, Check { name: "event-loop", result }], failed_code: 500 }
+        let mut checks = vec![ping, Check { name: "event-loop", result }];
+        let stuck_for = *lock(&self.workers_stuck_for);
+        if WORKERS_STUCK_LIMIT <= stuck_for {
+            let result = Err(Failure(format!("no progress for {} s", stuck_for.as_secs())));
+            checks.push(Check { name: "workers", result });
+        }
+        Report { checks, failed_code: 500 }
     }
 
-    /// The response of `/readyz`. It fails if the event loop is stuck, garbage collection is not running, the API
+    /// The response of `/readyz`. It fails if `/livez` does, garbage collection is not running, the API
     /// server is silent, the process lacks threads or file descriptors, more than half of the kinds are unlisted, or
     /// there is no leader.
     pub fn readyz(&self, now: Instant) -> Report {
@@ -564,6 +581,16 @@ mod tests {
             /readyz 503: [+]ping ok | [-]event-loop failed: no progress for 60 s | [+]collecting ok | readyz check failed
             /readyz?verbose: [+]ping ok | [-]event-loop failed: no progress for 60 s | [+]collecting ok | readyz check failed
         "#]].assert_eq(&responses(&health, start + Duration::from_secs(70)));
+    }
+
+    #[test]
+    fn r2_livez_fails_if_workers_hang() {
+        let health = ready(&[]);
+        health.set_workers_stuck_for(Duration::from_secs(599));
+        assert_eq!(health.livez(Instant::now()).code(), 200);
+        health.set_workers_stuck_for(Duration::from_secs(600));
+        let body = health.livez(Instant::now()).body("livez", false);
+        assert!(body.contains("[-]workers failed: no progress for 600 s"), "{body}");
     }
 
     #[test]

@@ -363,6 +363,7 @@ impl Loop<'_> {
         self.context.journal.tick();
         self.update_reports();
         self.malformed.show(self.shared);
+        self.health.set_workers_stuck_for(self.shared.workers_stuck_for());
         drop_stale_items(self.shared);
         gc_workers::queue_probes(self.shared);
         self.shared.searches.start_next();

@@ -10,7 +10,7 @@ use gc_api::Reply;
 use gc_client::wire::Parts;
 use gc_client::{RateToken, Seat};
 use gc_core::recording::{AttemptStep, Entry};
-use gc_core::{DependentSearch, OrphanAttempt, State};
+use gc_core::{DependentSearch, OrphanAttempt, Reason, State};
 use gc_fair::{Job, RequestEnd, Scheduler, SearchStatus};
 use gc_graph::Uid;
 use gc_queue::AddOptions;
@@ -122,7 +122,12 @@ impl Host for Shared {
     // The client finds the seat by its thread.
     async fn send(&self, call: Call<'_>, _: Option<&Self::Seat<'_>>) -> Option<(Reply, RequestEnd)> {
         let parts = if call.needs_owner_references { Parts::Metadata } else { Parts::WithoutOwners };
-        send_unless_paused(&self.context, &self.pause, call.request, call.reason, parts, call.timeout)
+        let answer =
+            send_unless_paused(&self.context, &self.pause, call.request, call.reason, parts, call.timeout);
+        // Only releases make the attempt of an orphaning owner long.
+        let job = if matches!(call.reason, Reason::Orphaned(_)) { Job::Orphan } else { Job::Delete };
+        self.progress(job).record(self.now());
+        answer
     }
 
     fn record_step(&self, state: &State, step: AttemptStep) {

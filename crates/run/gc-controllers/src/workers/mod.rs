@@ -7,6 +7,7 @@
 mod advice;
 mod host;
 mod pool;
+mod progress;
 mod queues;
 mod record_signals;
 mod release_threads;

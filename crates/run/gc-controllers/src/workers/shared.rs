@@ -19,6 +19,7 @@ use gc_telemetry::health::Health;
 use gc_telemetry::sources::GraphChanges;
 use gc_threads::lock;
 
+use super::progress::Progress;
 use super::record_signals::RecordSignals;
 use crate::context::Context;
 use crate::pause::Pause;
@@ -54,6 +55,8 @@ pub(crate) struct Shared {
     term: AtomicU64,
     /// Sends findings to the event loop, which applies them to the graph.
     pub(super) findings: Sender<Finding>,
+    delete_progress: Progress,
+    orphan_progress: Progress,
     /// Hashes a namespace name to its flow ID for fair queuing.
     pub(super) hasher: RandomState,
 }
@@ -83,6 +86,8 @@ impl Shared {
             record_signals: RecordSignals::new(),
             term: AtomicU64::new(0),
             findings,
+            delete_progress: Progress::default(),
+            orphan_progress: Progress::default(),
             hasher: RandomState::new(),
         }
     }
@@ -145,6 +150,23 @@ impl Shared {
             Job::Delete => &self.to_delete,
             Job::Orphan => &self.to_orphan,
         }
+    }
+
+    pub(super) fn progress(&self, job: Job) -> &Progress {
+        match job {
+            Job::Delete => &self.delete_progress,
+            Job::Orphan => &self.orphan_progress,
+        }
+    }
+
+    /// How long the workers of either queue have been busy without any progress.
+    pub(crate) fn workers_stuck_for(&self) -> Duration {
+        let stuck_for = |job| {
+            let longest_attempt_s = self.queue(job).metrics().longest_running_processor_seconds;
+            let longest_attempt = Duration::try_from_secs_f64(longest_attempt_s).unwrap_or_default();
+            self.progress(job).stuck_for(longest_attempt, self.now())
+        };
+        stuck_for(Job::Delete).max(stuck_for(Job::Orphan))
     }
 
     /// Tells the workers to exit after their current request.
