@@ -24,7 +24,7 @@ const SLOW_LISTS_MAX: usize = 128;
 
 /// Like [`LIST_WAIT_MAX`], for [`SLOW_LISTS_MAX`]. A busy server ends some list within this time, but kinds that hang
 /// do not.
-const SLOW_LIST_WAIT_MAX: Duration = Duration::from_millis(100);
+const SLOW_LIST_WAIT_MAX: Duration = Duration::from_millis(25);
 
 /// Permission for one list, and for opening the watch that follows it.
 pub(crate) struct ListPermit<'g> {
