@@ -80,7 +80,16 @@ impl Side {
 
     /// A new client with the user and the permissions of the collector.
     pub fn api_of_collector(&self) -> Result<Api> {
-        Api::load(&self.rig.daemon_kubeconfig())
+        Api::load(&self.kubeconfig_of_collector())
+    }
+
+    pub fn kubeconfig_of_collector(&self) -> PathBuf {
+        self.rig.daemon_kubeconfig()
+    }
+
+    /// The path of a temporary file beside the server's logs.
+    pub fn file(&self, name: &str) -> PathBuf {
+        self.rig.dir().join(name)
     }
 
     /// Returns a proxy for the server, and a collector's kubeconfig that leads through it.

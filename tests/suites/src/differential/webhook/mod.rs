@@ -5,6 +5,7 @@
 mod access;
 mod cases;
 mod failures;
+mod gateway;
 mod handshakes;
 mod outages;
 mod overload;
@@ -84,10 +85,12 @@ pub fn run(pair: &mut Pair, filter: &str, tally: &mut Tally) -> Result<()> {
             let daemon = (side.name == side_of_daemon).then_some(daemon.as_path());
             with_new_collector(side, daemon, |_| (overload.play)(side.api(), &format!("overload-{number}")))
         })?;
-        let has_passed = ours <= reference.mul_f64(TIME_RATIO_MAX) + play::POLL_INTERVAL;
-        tally.add(has_passed);
-        let verdict = if has_passed { "ok" } else { "FAILED" };
-        println!("{verdict} {}: {ours:.1?}, with the reference {reference:.1?}", overload.description);
+        tally.add(judge_times(overload.description, reference, ours));
+    }
+    if gateway::DESCRIPTION.contains(filter) {
+        let (reference, ours) =
+            pair.both(|side| gateway::play(side, (side.name == side_of_daemon).then_some(daemon.as_path())))?;
+        tally.add(judge_times(gateway::DESCRIPTION, reference, ours));
     }
     if handshakes::DESCRIPTION.contains(filter) {
         let (reference, ours) = pair
@@ -98,6 +101,14 @@ pub fn run(pair: &mut Pair, filter: &str, tally: &mut Tally) -> Result<()> {
         println!("{verdict} {}: {ours}; with the reference {reference}", handshakes::DESCRIPTION);
     }
     Ok(())
+}
+
+/// Prints one line with both times, and returns whether ours is good enough.
+fn judge_times(description: &str, reference: Duration, ours: Duration) -> bool {
+    let has_passed = ours <= reference.mul_f64(TIME_RATIO_MAX) + play::POLL_INTERVAL;
+    let verdict = if has_passed { "ok" } else { "FAILED" };
+    println!("{verdict} {description}: {ours:.1?}, with the reference {reference:.1?}");
+    has_passed
 }
 
 /// A new process has learned nothing from the previous case. Without `daemon`, the reference collects.
