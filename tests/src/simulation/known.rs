@@ -3,13 +3,10 @@
 //! Mistakes in gc-core are source edits, so that the shipped code needs no switches for them. `cargo xtask simulate
 //! --mistakes` applies all edits to a copy of the workspace, where an environment variable enables one mistake.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
+use super::edit::Edit;
 use super::{Check, Mistake, Options, run};
-
-/// The environment variable that turns on a mistake in the copy of the workspace.
-pub const VARIABLE: &str = "GC_MISTAKE";
 
 /// A known mistake, and the checks that find it.
 #[derive(Clone, Debug)]
@@ -30,83 +27,6 @@ pub struct Known {
     /// The checks that are expected to detect the damage. One failed check is enough.
     pub checks: &'static [Check],
 }
-
-/// A source edit in one file of gc-core. The text to match must occur exactly once in the file.
-#[derive(Clone, Copy, Debug)]
-pub enum Edit {
-    /// Replaces an expression or a statement.
-    Replace {
-        /// The path of the file, relative to the workspace root.
-        file: &'static str,
-        /// An expression, or a statement with its semicolon.
-        old: &'static str,
-        /// The new expression or statement.
-        new: &'static str,
-    },
-    /// Inserts a statement.
-    Insert {
-        /// The path of the file, relative to the workspace root.
-        file: &'static str,
-        /// The beginning of the existing statement before which `new` is inserted.
-        before: &'static str,
-        /// The new statement.
-        new: &'static str,
-    },
-}
-
-impl Edit {
-    fn file(&self) -> &'static str {
-        match self {
-            Edit::Replace { file, .. } | Edit::Insert { file, .. } => file,
-        }
-    }
-
-    /// Applies the edit to `source`, guarded so that it takes effect only while `mistake` is enabled.
-    fn apply(&self, mistake: &str, source: &str) -> Result<String, String> {
-        let condition = format!("if crate::has_mistake(\"{mistake}\")");
-        let (old, text) = match self {
-            Edit::Replace { old, new, .. } => (old, format!("{condition} {{ {new} }} else {{ {old} }}")),
-            Edit::Insert { before, new, .. } => (before, format!("{condition} {{ {new} }}\n{before}")),
-        };
-        match source.matches(old).count() {
-            1 => Ok(source.replace(old, &text)),
-            count => {
-                Err(format!("{mistake}: {} has this text {count} times instead of once: {old}", self.file()))
-            }
-        }
-    }
-}
-
-/// Applies the edits of all known mistakes, and returns the changed files. `read` returns the text of a file in the
-/// workspace.
-///
-/// # Errors
-///
-/// If `read` fails, or an edit no longer matches the code. In the second case, update the edit in [`KNOWN`].
-pub fn edited(
-    read: impl Fn(&str) -> Result<String, String>,
-) -> Result<BTreeMap<&'static str, String>, String> {
-    let mut files = BTreeMap::from([(ROOT, read(ROOT)? + HAS_MISTAKE)]);
-    for known in KNOWN {
-        for edit in known.edits {
-            let file = edit.file();
-            let source = files.remove(file).map_or_else(|| read(file), Ok)?;
-            files.insert(file, edit.apply(known.name, &source)?);
-        }
-    }
-    Ok(files)
-}
-
-const ROOT: &str = "gc-core/src/lib.rs";
-
-/// Code that is appended to [`ROOT`]. The environment variable that it reads must match [`VARIABLE`].
-const HAS_MISTAKE: &str = r#"
-/// Whether this mistake is turned on.
-pub(crate) fn has_mistake(name: &str) -> bool {
-    static NAME: std::sync::LazyLock<Option<String>> = std::sync::LazyLock::new(|| std::env::var("GC_MISTAKE").ok());
-    NAME.as_deref() == Some(name)
-}
-"#;
 
 impl Known {
     /// Runs seeds until one of the checks finds the mistake, and returns that seed.

@@ -84,7 +84,8 @@
 //!
 //! # Outages
 //!
-//! [`run_outage`] plays one [`Outage`] with the same collector and the same checks, and measures its time and its requests.
+//! [`run_outages`] plays [`Outage`]s with the same collector and the same checks, and measures their time and their
+//! requests. Each of the [`RULES`] of the scheduler has a [`Trial`] of this kind that fails without it.
 //!
 //! # Limits of the simulation
 //!
@@ -124,6 +125,8 @@
 mod checks;
 mod collector;
 mod deletion;
+mod edit;
+mod edited;
 mod in_use;
 mod job_truth;
 mod jobs;
@@ -137,6 +140,7 @@ mod obstacles;
 mod outages;
 mod reader;
 mod record;
+mod rules;
 mod shrink;
 pub mod small_worlds;
 mod stored_record;
@@ -153,8 +157,10 @@ use std::time::Duration;
 
 pub use checks::{Check, Violation};
 pub use deletion::{Consequences, Deletion};
-pub use known::{KNOWN, Known, VARIABLE, edited};
-pub use outages::{Cost, Fault, Outage};
+pub use edited::{VARIABLE, edited};
+pub use known::{KNOWN, Known};
+pub use outages::{Cause, Cost, Fault, Outage};
+pub use rules::{RULES, Rule, TRIALS, Trial};
 pub use shrink::shrink;
 use world::World;
 
@@ -286,13 +292,14 @@ pub fn run(seed: u64, options: &Options) -> Result<Report, Box<Failure>> {
     run_traced(seed, options, None)
 }
 
-/// Plays an outage. `seed` decides the order of simultaneous events, and which requests are rejected.
+/// Plays outages, and returns the cost of the last one. `seed` decides the order of simultaneous events, and which
+/// requests are rejected.
 ///
 /// # Errors
 ///
 /// The first failed check.
-pub fn run_outage(seed: u64, outage: &Outage) -> Result<Cost, Violation> {
-    World::new(seed, &Options::default(), None).play_outage(outage)
+pub fn run_outages(seed: u64, outages: &[Outage]) -> Result<Cost, Violation> {
+    World::new(seed, &Options::default(), None).play_outages(outages)
 }
 
 /// Like [`run`], with a trace of every step.

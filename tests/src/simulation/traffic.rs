@@ -29,7 +29,10 @@ impl Traffic {
             link.requests += 1;
             return (Traffic::Back(Reply::Failed(CUT.into())), Duration::ZERO);
         }
-        let met = link.gateway.as_mut().map(|gateway| gateway.meet(!is_read, timeout, link.now));
+        let met = link
+            .gateway
+            .as_mut()
+            .map(|gateway| gateway.meet(&request.target().name, !is_read, timeout, link.now));
         let (delay, failure) = met.unwrap_or_default();
         (failure.map_or(Traffic::Sent(request), Traffic::Back), delay)
     }

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use gc_tests::simulation::{KNOWN, VARIABLE, edited};
+use gc_tests::simulation::{KNOWN, RULES, VARIABLE, edited};
 
 use crate::support::cargo::{self, cargo};
 use crate::support::dirs;
@@ -20,13 +20,15 @@ use crate::support::threads;
 
 /// Tests all known mistakes in parallel, with one process per CPU. Returns whether all were detected.
 pub fn run() -> Result<bool> {
+    let names = Vec::from_iter(RULES.iter().map(|it| it.name).chain(KNOWN.iter().map(|it| it.name)));
+    eprintln!("building the simulation with {} mistakes", names.len());
     let program = build()?;
     let (next, missed) = (AtomicUsize::new(0), AtomicUsize::new(0));
     threads::on_each_cpu(|| {
-        while let Some(known) = KNOWN.get(next.fetch_add(1, Ordering::Relaxed))
+        while let Some(name) = names.get(next.fetch_add(1, Ordering::Relaxed))
             && !interrupt::is_set()
         {
-            let status = Command::new(&program).arg(known.name).env(VARIABLE, known.name).status();
+            let status = Command::new(&program).arg(name).env(VARIABLE, name).status();
             if !status.is_ok_and(|status| status.success()) {
                 missed.fetch_add(1, Ordering::Relaxed);
             }
@@ -46,7 +48,6 @@ fn build() -> Result<PathBuf> {
     let target = root.join("target");
     let copy = target.join("mistakes");
     copy_tree(&root, &copy, &edited)?;
-    eprintln!("building the simulation with {} mistakes", KNOWN.len());
     let mut command =
         cargo(&["build", "--quiet", "--locked", "--profile", "simulation", "--package", "gc-tests"]);
     command.args(["--example", "find-mistake", "--target-dir"]).arg(&target).current_dir(&copy);

@@ -25,7 +25,8 @@ pub(crate) async fn send(
     reason: Reason<'_>,
     needs_owner_references: bool,
 ) -> Result<Reply, NotSent> {
-    let (mut _token, mut seat) = (None, None);
+    let mut _token = None;
+    let mut seat = None;
     if host.mode().reaches_server(request) {
         // Both waits come before the permit. Otherwise the circuit breaker would count them as the server's response time.
         _token = Some(host.wait_for_token().ok_or(NotSent::Stopping)?);

@@ -270,7 +270,8 @@ impl Host for Process {
     }
 
     fn join_search(&self, search: DependentSearch, attempt: OrphanAttempt) -> bool {
-        let (DependentSearch { owner, namespace, resources }, bytes) = (search, attempt.memory_bytes());
+        let DependentSearch { owner, namespace, resources } = search;
+        let bytes = attempt.memory_bytes();
         let mut parts = self.parts();
         let has_joined = parts.searches.join(owner, namespace, resources, Box::new(attempt), bytes);
         parts.notes.extend(has_joined.then_some(Note::ParkedForSearch));
@@ -287,7 +288,8 @@ impl Host for Process {
 
     async fn wait_for_seat(&self, time_max: Duration) -> Option<Seat<'_>> {
         let id = self.parts().next_id();
-        let (seat, gives_up_at) = (Seat(self, id), self.now() + time_max);
+        let seat = Seat(self, id);
+        let gives_up_at = self.now() + time_max;
         loop {
             let now = self.now();
             if self.parts().seats.take(&id, now) {

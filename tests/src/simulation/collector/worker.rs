@@ -13,6 +13,7 @@ use super::Collector;
 use super::host::{Flight, Note, Reason, Suspended, Wait};
 use crate::random::Random;
 use crate::simulation::link::{Link, text};
+use crate::simulation::outages::Gateway;
 use crate::simulation::traffic::{Traffic, check_preconditions, show_request};
 use crate::simulation::truth::{Violation, short_uid};
 
@@ -86,10 +87,12 @@ impl Collector {
         Ok(text!(link, "{uid}: {text}"))
     }
 
-    fn begin(&self, job: Job, link: &Link) -> Option<Attempt> {
+    fn begin(&self, job: Job, link: &mut Link) -> Option<Attempt> {
         let uid = self.process.parts().queue(job).get(link.now)?;
+        link.gateway.iter_mut().for_each(Gateway::count_attempt);
         let skipped = if job == Job::Orphan { self.known_dependents(&uid) } else { Vec::new() };
-        let (process, object) = (Arc::clone(&self.process), uid.clone());
+        let process = Arc::clone(&self.process);
+        let object = uid.clone();
         let run = Box::pin(async move { gc_workers::attempt(&*process, job, &object).await });
         Some(Attempt { uid, history: History { since: link.truth.step, skipped, ..History::default() }, run })
     }
@@ -161,7 +164,8 @@ impl Collector {
 
     /// Does what the scheduler says, like a worker of gc-daemon.
     fn end(&mut self, job: Job, attempt: Attempt, ending: Option<Ending>, link: &mut Link) {
-        let (Attempt { uid, history, .. }, now) = (attempt, link.now);
+        let Attempt { uid, history, .. } = attempt;
+        let now = link.now;
         if history.is_parked {
             self.parked.insert(uid.clone(), history);
             self.next_search = Some(now);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use gc_api::{Propagation, Reply};
 use gc_queue::WorkQueue;
 
-use super::{Cost, Gateway, Outage};
+use super::{Cost, Gateway, Outage, name_prefix};
 
 const WORKERS: usize = 20;
 /// The collector gets twice the `--kube-api-qps` of 20, and the `--kube-api-burst` of 30.
@@ -59,9 +59,9 @@ struct Model {
     now: Duration,
 }
 
-pub(super) fn cost(outage: &Outage, gateway: Gateway) -> Cost {
+pub(super) fn cost(outage: &Outage, policy: Propagation, gateway: Gateway) -> Cost {
     let mut model = Model {
-        policy: outage.policy,
+        policy,
         gateway,
         queue: WorkQueue::default(),
         workers: Default::default(),
@@ -72,7 +72,7 @@ pub(super) fn cost(outage: &Outage, gateway: Gateway) -> Cost {
         now: Duration::ZERO,
     };
     for owner in 0..outage.owners {
-        if outage.policy == Propagation::Orphan {
+        if policy == Propagation::Orphan {
             model.queue.add(Duration::ZERO, Item::Owner(owner));
             continue;
         }
@@ -143,7 +143,7 @@ impl Model {
     fn send(&mut self, worker: usize, call: Call, retries: u32) {
         self.refilled_at = self.refilled_at.max(self.now) + REQUEST_INTERVAL;
         let sent_at = self.refilled_at.saturating_sub(REQUEST_INTERVAL * BURST).max(self.now);
-        let (time, failure) = self.gateway.meet(call != Call::Read, Duration::MAX, sent_at);
+        let (time, failure) = self.gateway.meet(&name_prefix(0), call != Call::Read, Duration::MAX, sent_at);
         let (delay, event) = match failure.as_ref().and_then(Reply::retry_after) {
             Some(delay) if retries < RETRIES_MAX => {
                 (delay, Event::Send { worker, call, retries: retries + 1 })
