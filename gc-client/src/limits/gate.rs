@@ -99,7 +99,13 @@ impl Gate {
         limiter: &'g Limiter,
         timeout: &Receiver<Instant>,
     ) -> Result<Permit<'g>, Error> {
-        self.pause(Duration::ZERO)?;
+        if self.is_closed() {
+            return Err(Error::ShutDown);
+        }
+        // Usually a slot is free, and `select!` is much slower.
+        if limiter.0.try_send(()).is_ok() {
+            return Ok(Permit(limiter));
+        }
         select! {
             send(limiter.0, ()) -> _ => Ok(Permit(limiter)),
             recv(timeout) -> _ => Ok(Permit(limiter)),

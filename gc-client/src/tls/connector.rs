@@ -171,6 +171,7 @@ impl<In: Transport> Connector<In> for TlsConnector {
             output_bytes,
             unsent: Vec::new(),
             keep_alive,
+            received_at: Instant::now(),
             stream,
         })))
     }
@@ -187,6 +188,10 @@ fn plaintext_buffers(is_watch: bool, output_bytes: usize) -> LazyBuffers {
     LazyBuffers::new(if is_watch { PLAINTEXT_BYTES } else { RECORD_BYTES }, output_bytes)
 }
 
+/// A connection that has just delivered a response is taken to be open. ureq asks before and after each request, and a
+/// test of the socket takes three system calls. A server can close a connection right after that test too.
+const FRESH_FOR: Duration = Duration::from_millis(5);
+
 pub(crate) struct TlsTransport {
     buffers: LazyBuffers,
     is_watch: bool,
@@ -195,6 +200,7 @@ pub(crate) struct TlsTransport {
     /// response, so that a small request is sent as one TLS record.
     unsent: Vec<u8>,
     keep_alive: KeepAlive,
+    received_at: Instant,
     stream: StreamOwned<ClientConnection, TransportAdapter>,
 }
 
@@ -225,7 +231,8 @@ impl Transport for TlsTransport {
         self.decrypt()?;
         let amount = self.stream.read(self.buffers.input_append_buf())?;
         self.buffers.input_appended(amount);
-        self.keep_alive.received(Instant::now());
+        self.received_at = Instant::now();
+        self.keep_alive.received(self.received_at);
         Ok(amount > 0)
     }
 
@@ -233,7 +240,8 @@ impl Transport for TlsTransport {
         // Do not reuse a connection with unread data, which would be mistaken for the next response.
         let is_quiet = self.stream.conn.wants_read() && self.buffers.input().is_empty();
         let transport = self.stream.sock.get_mut();
-        is_quiet && transport.buffers().input().is_empty() && transport.is_open()
+        let is_fresh = self.received_at.elapsed() < FRESH_FOR;
+        is_quiet && transport.buffers().input().is_empty() && (is_fresh || transport.is_open())
     }
 
     fn is_tls(&self) -> bool {

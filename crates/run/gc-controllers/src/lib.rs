@@ -10,6 +10,7 @@ mod account;
 mod answer;
 mod backlog;
 mod clock;
+mod condition;
 mod context;
 mod controller;
 mod controllers;

@@ -1,6 +1,6 @@
 //! The limits that the garbage collector's workers share.
 
-use std::sync::{Condvar, Mutex};
+use std::sync::Mutex;
 use std::time::Instant;
 
 use gc_graph::Uid;
@@ -10,6 +10,7 @@ use gc_threads::lock;
 use gc_workers::Signal;
 
 use crate::backlog::Backlog;
+use crate::condition::Condition;
 use crate::open_files;
 use crate::searches::WaitingOwners;
 use crate::settings::Settings;
@@ -18,9 +19,9 @@ use crate::settings::Settings;
 #[derive(Debug)]
 pub struct Scheduling {
     pub(crate) scheduler: Mutex<gc_fair::Scheduler<Uid>>,
-    request_changed: Condvar,
-    write_slot_freed: Condvar,
-    owner_read: Condvar,
+    request_changed: Condition,
+    write_slot_freed: Condition,
+    owner_read: Condition,
     /// The origin of the scheduler's time.
     start: Instant,
     /// Owners that are deleted with the Orphan policy and wait until their dependents have been listed.
@@ -36,9 +37,9 @@ impl Scheduling {
         let connections = open_files::for_slow_releases(open_files::limit(), workers);
         Scheduling {
             scheduler: Mutex::new(gc_fair::Scheduler::new(workers, connections.max(workers))),
-            request_changed: Condvar::new(),
-            write_slot_freed: Condvar::new(),
-            owner_read: Condvar::new(),
+            request_changed: Condition::default(),
+            write_slot_freed: Condition::default(),
+            owner_read: Condition::default(),
             start,
             waiting_owners: WaitingOwners::default(),
             delete_backlog: Backlog::default(),
@@ -47,7 +48,7 @@ impl Scheduling {
     }
 
     /// Wakes the workers that wait for `signal` with the lock of the scheduler.
-    pub(crate) fn condition(&self, signal: Signal) -> &Condvar {
+    pub(crate) fn condition(&self, signal: Signal) -> &Condition {
         match signal {
             Signal::RequestChanged => &self.request_changed,
             Signal::WriteSlotFreed => &self.write_slot_freed,

@@ -2,7 +2,7 @@
 
 use std::hash::{BuildHasher, Hash};
 use std::pin::pin;
-use std::sync::{MutexGuard, PoisonError};
+use std::sync::MutexGuard;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
@@ -70,8 +70,7 @@ impl Host for Shared {
         signal: Signal,
         time_max: Duration,
     ) -> MutexGuard<'h, Scheduler<Uid>> {
-        let waited = self.scheduling.condition(signal).wait_timeout(scheduler, time_max);
-        waited.unwrap_or_else(PoisonError::into_inner).0
+        self.scheduling.condition(signal).wait(scheduler, time_max)
     }
 
     fn notify_one(&self, signal: Signal) {
