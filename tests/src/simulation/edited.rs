@@ -31,7 +31,12 @@ pub fn edited(
 }
 
 /// The first file of each crate that is edited.
-const ROOTS: [&str; 3] = ["gc-core/src/lib.rs", "crates/decide/gc-fair/src/lib.rs", "gc-client/src/lib.rs"];
+const ROOTS: [&str; 4] = [
+    "gc-core/src/lib.rs",
+    "crates/decide/gc-fair/src/lib.rs",
+    "crates/run/gc-workers/src/lib.rs",
+    "gc-client/src/lib.rs",
+];
 
 /// Code that is appended to each of the [`ROOTS`]. The environment variable that it reads must match [`VARIABLE`].
 const HAS_MISTAKE: &str = r#"

@@ -17,7 +17,7 @@ const RETRY_SPACING: Duration = Duration::from_millis(125);
 const BURST_OBJECTS: u32 = 12;
 /// The pause after the first probe.
 const PROBE_PAUSE_MIN: Duration = Duration::from_secs(1);
-/// A repair is noticed within this time, although the back-off can be 17 minutes.
+/// Some object of each resource is tried this often, although the back-off can be 17 minutes.
 const PROBE_PAUSE_MAX: Duration = Duration::from_secs(60);
 /// The time that each request of a retry counts for, if it has many. The rate limit of kube-controller-manager spaces
 /// its requests by half of this, and the rest pays for probes.
@@ -66,6 +66,8 @@ struct Lines<T> {
     /// The number of objects that have begun to fail.
     arrivals: f64,
     probe: Option<Probe<T>>,
+    /// The number of probes whose object was chosen round-robin.
+    rounds: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -83,7 +85,7 @@ impl<T> Default for FailedAttempts<T> {
 
 impl<T: Clone + Eq + Hash> FailedAttempts<T> {
     /// Notes a failed attempt, and returns the delay of the next one, which will repeat this number of `requests`. An
-    /// attempt before its time, such as a probe, neither postpones the next one nor lengthens the back-off.
+    /// attempt before its time, such as a probe, changes neither the time of the next one nor the back-off.
     pub fn add(
         &mut self,
         object: &T,
@@ -96,21 +98,20 @@ impl<T: Clone + Eq + Hash> FailedAttempts<T> {
             REQUEST_SPACING.saturating_mul(u32::try_from(requests).unwrap_or(u32::MAX)).max(RETRY_SPACING);
         let known = self.objects.get(object).copied();
         let group = known.map_or(group, |failure| failure.group);
-        let no_lines = || Lines { namespaces: BTreeMap::new(), arrivals: 0.0, probe: None };
+        let no_lines = || Lines { namespaces: BTreeMap::new(), arrivals: 0.0, probe: None, rounds: 0 };
         let lines = self.resources.entry(group.resource).or_insert_with(no_lines);
         let mut failure = known.unwrap_or_else(|| {
             // The first object keeps the times of client-go. The others fill the gaps between those times evenly.
             let jitter = (lines.arrivals * GOLDEN_RATIO).fract().exp2();
             lines.arrivals += 1.0;
-            // An early probe would repeat all requests of a large attempt.
-            let wait = (cost - RETRY_SPACING) / 2;
-            let pause = wait.max(PROBE_PAUSE_MIN / 2);
-            lines.probe = Some(Probe { object: object.clone(), pause, due_at: now + wait });
+            lines.probe = Some(Probe { object: object.clone(), pause: PROBE_PAUSE_MIN / 2, due_at: now });
             self.rank += 1;
             Failure { group, rank: -self.rank, cost, back_off: BACK_OFF_MIN.mul_f64(jitter), due_at: now }
         });
         lines.namespaces.entry(group.namespace).or_default().insert(failure.rank, object.clone());
-        failure.cost = cost;
+        if failure.due_at <= now {
+            failure.cost = cost;
+        }
         // The object counts for its own turn.
         self.objects.insert(object.clone(), failure);
         let turn = self.turn(&failure);
@@ -139,24 +140,31 @@ impl<T: Clone + Eq + Hash> FailedAttempts<T> {
         self.resources.values().filter_map(|lines| Some(lines.probe.as_ref()?.due_at)).min()
     }
 
+    /// Whether an attempt of `object` that begins `now` is before its time.
+    pub fn is_early(&self, object: &T, now: Duration) -> bool {
+        self.objects.get(object).is_some_and(|failure| now < failure.due_at)
+    }
+
     /// The probes to try now. Their pauses double up to a minute. Until then, a probe is left out if its turn comes as
-    /// soon. Call this once a second.
-    pub fn due_probes(&mut self, now: Duration) -> Vec<T> {
+    /// soon. From then on, the namespaces and their objects are probed round-robin, because one may be refused for good.
+    /// Objects for which `may_wake` returns false are no probes. Call this once a second.
+    pub fn due_probes(&mut self, may_wake: impl Fn(&T) -> bool, now: Duration) -> Vec<T> {
         let mut probes = Vec::new();
-        for Lines { namespaces, probe, .. } in self.resources.values_mut() {
+        for Lines { namespaces, probe, rounds, .. } in self.resources.values_mut() {
             let Some(probe) = probe.as_mut().filter(|probe| probe.due_at <= now) else { continue };
-            probe.pause = (2 * probe.pause).min(PROBE_PAUSE_MAX).max(probe.pause);
+            probe.pause = (2 * probe.pause).min(PROBE_PAUSE_MAX);
             probe.due_at = now + probe.pause;
-            if PROBE_PAUSE_MAX <= probe.pause
-                && !self.objects.contains_key(&probe.object)
-                && let Some(other) = namespaces.values().flat_map(BTreeMap::values).next()
+            if probe.pause == PROBE_PAUSE_MAX
+                && let Some(next) = round_robin(namespaces, *rounds, &may_wake)
             {
-                probe.object = other.clone();
+                probe.object = next.clone();
+                *rounds += 1;
             }
             probes.push(probe.clone());
         }
         probes.retain(|Probe { object, pause, .. }| {
-            self.objects.get(object).is_some_and(|it| PROBE_PAUSE_MAX <= *pause || *pause < self.turn(it))
+            let is_useful = |it: &Failure| PROBE_PAUSE_MAX <= *pause || *pause < self.turn(it);
+            self.objects.get(object).is_some_and(is_useful) && may_wake(object)
         });
         probes.into_iter().map(|probe| probe.object).collect()
     }
@@ -205,4 +213,16 @@ impl<T: Clone + Eq + Hash> FailedAttempts<T> {
             self.resources.remove(&resource);
         }
     }
+}
+
+/// The object for this `round`. Each round takes the next namespace, and each visit of a namespace its next object.
+fn round_robin<T>(
+    namespaces: &BTreeMap<u64, BTreeMap<i64, T>>,
+    round: usize,
+    may_wake: impl Fn(&T) -> bool,
+) -> Option<&T> {
+    let lines: Vec<_> = namespaces.values().filter(|line| line.values().any(&may_wake)).collect();
+    let line = lines.get(round.checked_rem(lines.len())?)?;
+    let objects: Vec<&T> = line.values().filter(|object| may_wake(object)).collect();
+    objects.get((round / lines.len()).checked_rem(objects.len())?).copied()
 }

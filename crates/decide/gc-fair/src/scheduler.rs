@@ -17,8 +17,8 @@
 //! | Finished | None |
 //! | Postponed or blocked | After the delay in the ending |
 //! | Polled, or failed after it has left the graph | After the back-off of its queue, which is that of client-go |
-//! | Failed | After the exponential back-off of [`FailedAttempts`], and its share of the retries |
-//! | Failed with a 429 | After the `Retry-After`, and its share of the retries |
+//! | Failed | After the exponential back-off of [`FailedAttempts`], and its share of the retries, in which each of its [requests](Failure::requests) counts |
+//! | Failed with a 429 for a write | After the `Retry-After`, and the same share |
 //!
 //! An object runs earlier if a watch event queues it, if another object wakes it ([`Schedule::woken`]), or if it is a
 //! probe ([`Scheduler::due_probes`]). Once a request is admitted, only the limits of gc-client can delay it.
@@ -29,7 +29,7 @@ use std::time::Duration;
 use gc_api::{ApiResource, Target};
 use hashbrown::HashMap;
 
-use crate::breaker::{Admission, CircuitBreaker, LATE_AFTER, RequestEnd};
+use crate::breaker::{Admission, CircuitBreaker, RequestEnd};
 use crate::bulkheads::{Bulkheads, Slot};
 use crate::ending::{Ending, Failure};
 use crate::failed_attempts::FailedAttempts;
@@ -45,6 +45,9 @@ const READ_WAIT_MAX: Duration = Duration::from_millis(50);
 const WRITE_WAIT_MAX: Duration = Duration::from_millis(100);
 /// Each worker may have this many release threads while releases are quick. More would only cost memory.
 const QUICK_RELEASE_THREADS: usize = 4;
+/// If releases take this long, those threads send fewer than the 40 requests a second of kube-controller-manager. With
+/// a shorter time, a server that is merely busy would get more requests at once.
+const SLOW_RELEASE: Duration = Duration::from_millis(1_600);
 /// An object without a slot for its write is woken when one is free, or runs after this time.
 const BLOCKED_WRITE_DELAY: Duration = Duration::from_secs(1_000);
 /// An object that still needs a broken resource is retried within this time, which exceeds the longest back-off.
@@ -59,7 +62,7 @@ pub struct Scheduler<T> {
     bulkheads: Bulkheads<u64>,
     /// The number of release threads while releases are quick, and while they are slow.
     release_threads: (usize, usize),
-    /// Until this time, releases count as slow, because one has just been late.
+    /// Until this time, releases count as slow, because one has just taken [`SLOW_RELEASE`].
     releases_slow_until: Duration,
     write_bulkhead: WriteBulkhead<T>,
     failed_deletes: FailedAttempts<T>,
@@ -253,8 +256,8 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
             }
             Work::Slow { .. } | Work::ManyOwners(_) => {
                 let is_release = matches!(work, Work::Slow { class: Class::ReleaseThread, .. });
-                if is_release && permit.began_at + LATE_AFTER <= now {
-                    self.releases_slow_until = now + LATE_AFTER;
+                if is_release && permit.began_at + SLOW_RELEASE <= now {
+                    self.releases_slow_until = now + SLOW_RELEASE;
                 }
                 if let Some(slot) = permit.slot {
                     self.bulkheads.release(slot);
@@ -321,8 +324,13 @@ impl<T: Clone + Eq + Hash> Scheduler<T> {
     }
 
     /// The objects that run now, to test whether failed requests work again. Call this once a second.
-    pub fn due_probes(&mut self, job: Job, now: Duration) -> Vec<T> {
-        self.failed_attempts(job).due_probes(now)
+    pub fn due_probes(&mut self, job: Job, may_wake: impl Fn(&T) -> bool, now: Duration) -> Vec<T> {
+        self.failed_attempts(job).due_probes(may_wake, now)
+    }
+
+    /// Whether the last attempt of `object` has failed, and the next one is not due yet. So it is with a probe.
+    pub fn is_early(&mut self, job: Job, object: &T, now: Duration) -> bool {
+        self.failed_attempts(job).is_early(object, now)
     }
 
     /// When [`Scheduler::due_probes`] may next return an object.

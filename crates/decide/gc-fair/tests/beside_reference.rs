@@ -106,7 +106,7 @@ impl Rule for FailedAttempts<usize> {
     }
 
     fn tick(&mut self, now: f64) -> Vec<usize> {
-        self.due_probes(Duration::from_secs_f64(now))
+        self.due_probes(|_| true, Duration::from_secs_f64(now))
     }
 }
 

@@ -51,7 +51,9 @@ fn d14_lone_object_has_the_delays_of_client_go() {
 #[test]
 fn d14_lone_object_is_probed_each_minute() {
     let probed_at = |writes: &mut FailedAttempts<u64>| -> Vec<(u64, u64)> {
-        (1..200).flat_map(|now| writes.due_probes(s(now)).into_iter().map(move |it| (it, now))).collect()
+        (1..200)
+            .flat_map(|now| writes.due_probes(|_| true, s(now)).into_iter().map(move |it| (it, now)))
+            .collect()
     };
     assert_eq!(probed_at(&mut failed(1, 1)), [(0, 64), (0, 124), (0, 184)]);
 
@@ -61,10 +63,19 @@ fn d14_lone_object_is_probed_each_minute() {
 }
 
 #[test]
+fn d14_object_that_keeps_failing_does_not_keep_the_probe() {
+    let mut writes = failed(5, 2);
+    let probes = Vec::from_iter((1..310).flat_map(|now| writes.due_probes(|object| *object != 4, s(now))));
+    assert_eq!(probes, [2, 3, 0, 1, 2]);
+}
+
+#[test]
 fn o2_attempt_with_many_requests_waits_longer() {
     let mut writes = FailedAttempts::default();
     assert_eq!(writes.add(&1, in_namespace(0), 200, BACK_OFF_MAX, START), Duration::from_millis(8_500));
-    assert!(writes.due_probes(s(4)).is_empty());
+    assert_eq!(writes.due_probes(|_| true, s(1)), [1]);
+    assert_eq!(writes.add(&1, in_namespace(0), 1, BACK_OFF_MAX, s(1)), Duration::from_millis(7_500));
+    assert_eq!(writes.due_probes(|_| true, s(2)), [1], "a probe with one request changes no cost");
 }
 
 #[test]
@@ -125,8 +136,8 @@ fn f1_newest_object_is_probed_less_and_less() {
     writes.add(&7, in_namespace(7), 1, BACK_OFF_MAX, s(100));
     let mut probed_at = Vec::new();
     for now in 101..300 {
-        for probe in writes.due_probes(s(now)) {
-            assert_eq!(probe, 1_000);
+        for probe in writes.due_probes(|_| true, s(now)) {
+            assert_eq!(probe == 1_000, now < 160);
             probed_at.push(now - 100);
         }
     }

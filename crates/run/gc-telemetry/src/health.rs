@@ -24,8 +24,7 @@ use crate::volumes::VolumeReports;
 /// normally sends a heartbeat every second, and restarting the process loses no work (S6).
 const BEAT_LIMIT: Duration = Duration::from_secs(60);
 
-/// The same for workers that are busy and end no request. One request can take two minutes with all its timeouts, and a
-/// low rate limit adds to that.
+/// The same for workers that are busy and end no request. One request can take minutes with all its timeouts.
 const WORKERS_STUCK_LIMIT: Duration = Duration::from_secs(600);
 
 /// The maximum number of kind names in a response, to keep probe messages short. If all aggregated APIs are down,

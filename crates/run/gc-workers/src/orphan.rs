@@ -5,14 +5,14 @@ use std::time::Duration;
 use gc_api::{Outcome, Reply, Request};
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_core::{FoundDependents, OrphanAttempt, OrphanStep, Reason, State};
-use gc_fair::{Class, Ending, SearchStatus};
+use gc_fair::{Class, Ending, Job, SearchStatus};
 use gc_graph::Uid;
 
 use crate::flows::is_huge;
 use crate::host::{Host, Report};
 use crate::not_sent::NotSent;
 use crate::permits::take_slot;
-use crate::release::release_all;
+use crate::release::{probe_then_release, release_all};
 use crate::requests::{read, send};
 use crate::steps::step_and_record_if;
 
@@ -80,7 +80,13 @@ async fn run_orphan(host: &impl Host, uid: &Uid) -> Option<Ending> {
                 };
             }
             OrphanStep::Release(releases) => {
-                for released in release_all(host, uid, &releases).await {
+                let is_probe =
+                    may_wait_long(host, uid) && host.scheduler().is_early(Job::Orphan, uid, host.now());
+                let outcomes = match is_probe {
+                    true => probe_then_release(host, uid, releases).await,
+                    false => release_all(host, uid, &releases).await,
+                };
+                for released in outcomes {
                     host.report(Report::Released(&released.dependent, &released.outcome));
                     let was_sent = !released.was_put_off;
                     failed_releases +=
@@ -93,10 +99,19 @@ async fn run_orphan(host: &impl Host, uid: &Uid) -> Option<Ending> {
         }
     };
     let mut ending = Ending::new(outcome, retry_after);
-    if let Ending::Failed(failure) = &mut ending {
+    if let Ending::Failed(failure) = &mut ending
+        && may_wait_long(host, uid)
+    {
         failure.requests = failure.requests.max(failed_releases);
     }
     Some(ending)
+}
+
+/// Whether the retry of an owner may wait for as long as its many releases count. Only then does a probe notice a repair
+/// meanwhile, and only the orphan record protects a late dependent that waits for its release (O2).
+fn may_wait_long(host: &impl Host, owner: &Uid) -> bool {
+    let state = host.state();
+    state.back_off_limit(owner).is_none() && !state.has_late_dependents(owner)
 }
 
 /// With a fixed delay, such as that of a postponed request, an operator would go on replacing late dependents at a fixed rate.

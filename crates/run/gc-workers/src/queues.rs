@@ -64,11 +64,13 @@ pub fn queue_now(host: &impl Host, job: Job, uids: &[Uid]) {
 
 /// Queues the objects that test whether failed requests work again. Call this once a second.
 pub fn queue_probes(host: &impl Host) {
-    let objects = host.scheduler().due_probes(Job::Delete, host.now());
+    let objects = host.scheduler().due_probes(Job::Delete, |_| true, host.now());
     queue_now(host, Job::Delete, &objects);
-    let mut owners = host.scheduler().due_probes(Job::Orphan, host.now());
     // An operator replaces what an attempt releases, so an owner with late dependents is never retried early (O2).
-    owners.retain(|owner| !host.state().has_late_dependents(owner));
+    let state = host.state();
+    let owners =
+        host.scheduler().due_probes(Job::Orphan, |owner| !state.has_late_dependents(owner), host.now());
+    drop(state);
     queue_now(host, Job::Orphan, &owners);
 }
 

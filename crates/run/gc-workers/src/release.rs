@@ -34,6 +34,25 @@ impl Released {
     }
 }
 
+/// Like [`release_all`], but tries one dependent first, and the others only if that works. This is only for an attempt
+/// before its time. One that is due tries all, because kube-controller-manager would release those that it can.
+pub(crate) async fn probe_then_release(
+    host: &impl Host,
+    owner: &Uid,
+    mut releases: Vec<ReleaseAttempt>,
+) -> Vec<Released> {
+    // Another one each time, because one may be refused for good.
+    let Some(index) = (host.hash(host.now()) as usize).checked_rem(releases.len()) else { return Vec::new() };
+    let mut outcomes = release_all(host, owner, &[releases.swap_remove(index)]).await;
+    match outcomes.first().map(|first| first.outcome.clone()) {
+        Some(failure @ (Outcome::Retry(_) | Outcome::RetryAfter(..))) => {
+            outcomes.extend(releases.iter().map(|it| Released::put_off(it, failure.clone())));
+        }
+        _ => outcomes.extend(release_all(host, owner, &releases).await),
+    }
+    outcomes
+}
+
 /// Orphans the dependents in parallel.
 pub(crate) async fn release_all(host: &impl Host, owner: &Uid, releases: &[ReleaseAttempt]) -> Vec<Released> {
     let next_release = Mutex::default();

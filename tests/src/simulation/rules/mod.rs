@@ -21,6 +21,7 @@ const BULKHEADS: &str = "crates/decide/gc-fair/src/bulkheads.rs";
 const RETRIES: &str = "crates/decide/gc-fair/src/failed_attempts.rs";
 const SCHEDULER: &str = "crates/decide/gc-fair/src/scheduler.rs";
 const WRITES: &str = "crates/decide/gc-fair/src/write_bulkhead.rs";
+const ORPHAN: &str = "crates/run/gc-workers/src/orphan.rs";
 const SEATS: &str = "gc-client/src/limits/seats.rs";
 
 /// The expression `old` becomes `new`.
@@ -136,10 +137,19 @@ pub const RULES: &[Rule] = &[
         "NoProbeEachMinute",
         "lone_failure",
         RETRIES,
-        [
-            "(2 * probe.pause).min(PROBE_PAUSE_MAX).max(probe.pause)",
-            "(2 * probe.pause).min(PROBE_PAUSE_MAX / 2)",
-        ],
+        ["(2 * probe.pause).min(PROBE_PAUSE_MAX)", "(2 * probe.pause).min(PROBE_PAUSE_MAX / 2)"],
+    ),
+    replace(
+        "ProbeKeepsItsObject",
+        "beside_lasting_failure",
+        RETRIES,
+        ["probe.pause == PROBE_PAUSE_MAX", "false"],
+    ),
+    replace(
+        "ProbeReleasesAll",
+        "short_outage_of_releases",
+        ORPHAN,
+        ["host.scheduler().is_early(Job::Orphan, uid, host.now())", "false"],
     ),
     replace(
         "NoRecovery",

@@ -11,7 +11,7 @@ use crate::simulation::outages::Fault::{
 use crate::simulation::outages::{Cause, Cost, Outage};
 use crate::simulation::run_outages;
 
-/// Outages that begin one after the other, and a limit for the cost of the last one.
+/// Outages that happen together, and a limit for the cost of the last one.
 #[derive(Clone, Copy, Debug)]
 pub struct Trial {
     /// What [`Rule::trial`](super::Rule::trial) refers to.
@@ -192,6 +192,19 @@ pub const TRIALS: &[Trial] = &[
         name: "failing_releases",
         outages: &[Outage::new(Orphan, 8, 30).with(WritesFail, 20)],
         limits: &[FailedRequests(830)],
+    },
+    Trial {
+        name: "short_outage_of_releases",
+        outages: &[Outage::new(Orphan, 1, 500).with(WritesFail, 5)],
+        limits: &[Millis(10_000), FailedRequests(520)],
+    },
+    Trial {
+        name: "beside_lasting_failure",
+        outages: &[
+            neighbor(Background, 1, 3_000).with(WritesFail, 3_000),
+            Outage::new(Background, 1, 1).with(WritesFail, 700),
+        ],
+        limits: &[Millis(830_000)],
     },
     Trial {
         name: "beside_many_owners",

@@ -30,13 +30,14 @@ impl World<'_> {
 
         let began_at = self.link.now;
         self.link.gateway = Some(Gateway::new(outages, self.seed, began_at));
-        let mut kept = 0;
-        for (number, outage) in outages.iter().enumerate() {
+        let mut in_order: Vec<_> = outages.iter().enumerate().collect();
+        in_order.sort_by_key(|(_, outage)| outage.begins_at);
+        for (number, outage) in in_order {
             self.run_until(began_at + outage.begins_at)?;
             self.begin(number, outage, &owners[number])?;
-            let is_orphan = outage.cause == Cause::Deletion(Propagation::Orphan);
-            kept = if is_orphan { outage.owners * outage.dependents } else { 0 };
         }
+        let orphaning = outages.last().filter(|outage| outage.cause == Cause::Deletion(Propagation::Orphan));
+        let kept = orphaning.map_or(0, |outage| outage.owners * outage.dependents);
         let prefix = name_prefix(outages.len().saturating_sub(1));
         let mut counted_at = None;
         loop {

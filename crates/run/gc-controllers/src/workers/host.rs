@@ -10,7 +10,7 @@ use gc_api::Reply;
 use gc_client::wire::Parts;
 use gc_client::{RateToken, Seat};
 use gc_core::recording::{AttemptStep, Entry};
-use gc_core::{DependentSearch, OrphanAttempt, Reason, State};
+use gc_core::{DependentSearch, OrphanAttempt, State};
 use gc_fair::{Job, RequestEnd, Scheduler, SearchStatus};
 use gc_graph::Uid;
 use gc_queue::AddOptions;
@@ -107,11 +107,11 @@ impl Host for Shared {
     }
 
     fn wait_for_token(&self) -> Option<RateToken<'_>> {
-        self.context.client.wait_for_token().ok()
+        self.progress.while_rate_limited(|| self.context.client.wait_for_token().ok())
     }
 
     fn wait_for_turn(&self) -> Option<RateToken<'_>> {
-        self.context.client.wait_for_turn().ok()
+        self.progress.while_rate_limited(|| self.context.client.wait_for_turn().ok())
     }
 
     async fn wait_for_seat(&self, time_max: Duration) -> Option<Seat<'_>> {
@@ -123,9 +123,7 @@ impl Host for Shared {
         let parts = if call.needs_owner_references { Parts::Metadata } else { Parts::WithoutOwners };
         let answer =
             send_unless_paused(&self.context, &self.pause, call.request, call.reason, parts, call.timeout);
-        // Only releases make the attempt of an orphaning owner long.
-        let job = if matches!(call.reason, Reason::Orphaned(_)) { Job::Orphan } else { Job::Delete };
-        self.progress(job).record(self.now());
+        self.progress.record(self.now());
         answer
     }
 

@@ -103,7 +103,7 @@ fn attempt(shared: &Shared, job: Job, uid: &Uid) -> Option<Ending> {
         Job::Delete => (attempt_to_delete(shared, uid)?, &shared.scheduling.delete_backlog),
         Job::Orphan => (attempt_to_orphan(shared, uid)?, &shared.scheduling.orphan_backlog),
     };
-    shared.progress(job).record(shared.now());
+    shared.progress.record(shared.now());
     if let Ending::Blocked(..) = ending {
         backlog.add(uid, began_at);
     } else {

@@ -55,8 +55,7 @@ pub(crate) struct Shared {
     term: AtomicU64,
     /// Sends findings to the event loop, which applies them to the graph.
     pub(super) findings: Sender<Finding>,
-    delete_progress: Progress,
-    orphan_progress: Progress,
+    pub(super) progress: Progress,
     /// Hashes a namespace name to its flow ID for fair queuing.
     pub(super) hasher: RandomState,
 }
@@ -86,8 +85,7 @@ impl Shared {
             record_signals: RecordSignals::new(),
             term: AtomicU64::new(0),
             findings,
-            delete_progress: Progress::default(),
-            orphan_progress: Progress::default(),
+            progress: Progress::default(),
             hasher: RandomState::new(),
         }
     }
@@ -152,21 +150,12 @@ impl Shared {
         }
     }
 
-    pub(super) fn progress(&self, job: Job) -> &Progress {
-        match job {
-            Job::Delete => &self.delete_progress,
-            Job::Orphan => &self.orphan_progress,
-        }
-    }
-
-    /// How long the workers of either queue have been busy without any progress.
+    /// How long workers have been busy without any progress.
     pub(crate) fn workers_stuck_for(&self) -> Duration {
-        let stuck_for = |job| {
-            let longest_attempt_s = self.queue(job).metrics().longest_running_processor_seconds;
-            let longest_attempt = Duration::try_from_secs_f64(longest_attempt_s).unwrap_or_default();
-            self.progress(job).stuck_for(longest_attempt, self.now())
-        };
-        stuck_for(Job::Delete).max(stuck_for(Job::Orphan))
+        let longest_s = |queue: &Queue<Uid>| queue.metrics().longest_running_processor_seconds;
+        let longest_attempt =
+            Duration::try_from_secs_f64(longest_s(&self.to_delete).max(longest_s(&self.to_orphan)));
+        self.progress.stuck_for(longest_attempt.unwrap_or_default(), self.now())
     }
 
     /// Tells the workers to exit after their current request.
