@@ -247,7 +247,7 @@ pub const KNOWN: &[Known] = &[
     // A second deletion with Foreground deletes the dependents whose release was put off.
     core(
         "ForegroundTakesLate",
-        418..30_000,
+        89..2_000,
         &[Check::OrphanDeleted],
         &[Edit::Replace { file: OWNER_CACHE, old: "orphaned.is_policy_final = true;", new: "" }],
     ),

@@ -37,7 +37,7 @@ pub(in crate::simulation) struct History {
     pub since: u64,
     /// In an orphan attempt: the dependents that were known at its beginning, and whose release it has not tried.
     skipped: Vec<Uid>,
-    has_failed_release: bool,
+    failed_releases: Vec<Uid>,
     /// Whether it goes on after a search.
     is_parked: bool,
 }
@@ -127,7 +127,7 @@ impl Collector {
             match note {
                 Note::Released { dependent, has_failed } => {
                     history.skipped.retain(|uid| *uid != dependent);
-                    history.has_failed_release |= has_failed;
+                    history.failed_releases.extend(has_failed.then_some(dependent));
                 }
                 Note::ParkedForSearch => history.is_parked = true,
                 Note::ResumedAfterSearch => {
@@ -169,7 +169,10 @@ impl Collector {
         if history.is_parked {
             self.parked.insert(uid.clone(), history);
             self.next_search = Some(now);
-        } else if history.has_failed_release {
+        } else if !history.failed_releases.is_empty() {
+            for dependent in &history.failed_releases {
+                link.truth.note_failed_release(dependent.to_string(), uid.to_string(), history.since);
+            }
             for dependent in &history.skipped {
                 link.truth.note_skipped(dependent.to_string(), uid.to_string(), history.since);
             }

@@ -41,6 +41,23 @@ impl Truth {
         }
     }
 
+    /// Records that an attempt, which began in step `since`, has ended without this release while the owner is still
+    /// orphaning. For this process, Foreground can no longer replace that policy (O2).
+    pub(in crate::simulation) fn note_failed_release(
+        &mut self,
+        dependent: String,
+        owner: String,
+        since: u64,
+    ) {
+        let is_orphaning = self.orphaning_since.get(&owner).is_some_and(|began| *began < since);
+        if let Some(reference) = self.references.get_mut(&(dependent, owner))
+            && is_orphaning
+            && self.restored_at < since
+        {
+            reference.release_failed = Some(Shown { life: self.life, step: self.step });
+        }
+    }
+
     /// Checks the deletion of `dependent` against one of its references.
     pub(super) fn judge_kept(
         &self,
@@ -55,6 +72,8 @@ impl Truth {
         let was_skipped = self.references.get(&key).is_some_and(|it| it.was_skipped);
         let why = if was_skipped && !self.older_builds.contains(&cause.life) {
             "kube-controller-manager would have released it from"
+        } else if self.is_known(self.references.get(&key).and_then(|it| it.release_failed), cause) {
+            "it could not be released from"
         } else if self.is_known(self.shown_orphaning.get(&reference.uid).copied(), cause) {
             "Orphan is the last policy that was seen of"
         } else {

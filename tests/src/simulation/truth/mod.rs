@@ -125,6 +125,8 @@ struct Reference {
     blocks_since: Option<(u64, u64)>,
     /// See [`Truth::note_skipped`].
     was_skipped: bool,
+    /// See [`Truth::note_failed_release`].
+    release_failed: Option<kept::Shown>,
     /// See [`Truth::note_lost_owner`].
     owner_lost: Option<kept::Shown>,
 }
