@@ -65,6 +65,7 @@ pub fn all() -> Vec<Case> {
         Case { pods: 4, delay: Duration::ZERO, story: Story::Restart, ..orphan },
         Case { pods: 3, delay: Duration::ZERO, story: Story::RefusedOwner, ..orphan },
         Case { delay: short, ..orphan },
+        Case { pods: 200, delay: short, ..orphan },
         Case { owners: 10, pods: 6, ..orphan },
         Case { owners: 40, pods: 6, story: Story::Bystander, ..orphan },
         // The API server calls the webhook twice for the DELETE of a pod without a node.
