@@ -130,10 +130,10 @@ fn f4_cap_only_lowers_the_number_of_slots() {
 
 #[test]
 fn f2_orphaning_namespace_leaves_slots_for_the_next() {
-    for (class, shares) in [(Orphaning, [16, 3, 1, 1]), (ReleaseThread, [64, 12, 3, 1])] {
+    for (class, shares) in [(Orphaning, [16, 3, 1, 1]), (ReleaseThread, [192, 38, 8, 1])] {
         let mut slots = Bulkheads::new(20);
         let take_share =
-            |namespace| (0..100).filter(|_| slots.take(class, &namespace, START).is_ok()).count();
+            |namespace| (0..300).filter(|_| slots.take(class, &namespace, START).is_ok()).count();
         assert_eq!([1, 2, 3, 4].map(take_share), shares);
     }
 }
