@@ -30,10 +30,10 @@ const GAUGES: [&str; 4] = [
     "gc_orphaning_owners_waiting",
 ];
 
-/// The histograms of gc-daemon that show a slow server, each with the bucket that a healthy one stays in. A read times
-/// out after 2 s, and a 404 counts as unconfirmed if the watch is 2 s behind.
+/// The histograms of gc-daemon that show a slow server, each with the bucket that a healthy one stays in. A shared list
+/// of a search times out after 1 s, and a 404 counts as unconfirmed if the watch is 2 s behind.
 const LATENCIES: [(&str, &str); 2] =
-    [("rest_client_request_duration_seconds", "le=\"2\""), ("gc_watch_lag_seconds", "le=\"1\"")];
+    [("rest_client_request_duration_seconds", "le=\"1\""), ("gc_watch_lag_seconds", "le=\"1\"")];
 const ROUNDS_MAX: usize = 5;
 
 /// One whole round of work must leave the counters unchanged. On a busy machine, the server is not always healthy, and
