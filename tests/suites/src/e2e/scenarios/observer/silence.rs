@@ -2,6 +2,8 @@
 
 use super::launcher;
 use crate::e2e::world::{DEADLINE, World};
+use crate::support::api::Api;
+use crate::support::collector::sum_of_samples;
 use crate::support::dirs::RunDir;
 use crate::support::failure::{Result, ensure};
 use crate::support::poll::{Poll, eventually};
@@ -16,9 +18,17 @@ pub fn is_reported(world: &mut World<'_>) -> Result<()> {
         Ok(Poll::done_if_ok(replica.api.text("/readyz")))
     })?;
     let kubeconfig = rig.dir().join("replica-admin.kubeconfig");
+    let other_watches = open_watches(&replica.api)?;
     // A dry run leaves the objects of other scenarios alone.
     let daemon =
         launcher(world, kubeconfig, &dir)?.start_with(|settings| settings.add_flags(&["--dry-run"]))?;
+    // gc-daemon is ready when it has listed everything. A watch that is still connecting would notice the freeze by
+    // itself, and pause the collection.
+    let expected = other_watches + daemon.metric("gc_kind_synced", "")?;
+    eventually("all watches are open", DEADLINE, || {
+        let open = open_watches(&replica.api)?;
+        Ok(Poll::done_if_ok(ensure(expected <= open, || format!("{open} of {expected}"))))
+    })?;
 
     replica.process.signal("STOP")?;
     world.wait_for_instance_page(&daemon, "/status", SILENT)?;
@@ -31,4 +41,8 @@ pub fn is_reported(world: &mut World<'_>) -> Result<()> {
 
     replica.process.signal("TERM")?;
     world.wait_for_instance_page(&daemon, "/status", SILENT)
+}
+
+fn open_watches(api: &Api) -> Result<f64> {
+    Ok(sum_of_samples(&api.text("/metrics")?, "apiserver_longrunning_requests", "verb=\"WATCH\""))
 }

@@ -118,8 +118,9 @@ fn own_permissions_go_last(lab: &mut Lab) -> Result<()> {
     )?;
     contains(&lab.run(&format!("kubectl gc delete rolebinding/spare {AS_ALICE}"), 0)?, &["Done."])?;
 
-    // The pod has no kubelet and stays terminating, so the command still waits when RBAC has lost the bindings.
-    let own = "rolebinding/system:aggregate-to-admin";
+    // The pod has no kubelet and stays terminating, so the command still waits when RBAC has lost the binding.
+    // Only this one lets alice read pods.
+    let own = "rolebinding/system:aggregate-to-view";
     lab.run(r#"kubectl run last -n default --image a --overrides '{"spec":{"nodeName":"none"}}'"#, 0)?;
     let output = lab.run(&format!("kubectl gc delete {own} pod/last {AS_ALICE}"), 1)?;
     contains(&output, &["cannot check whether stage 1 has finished"])?;
