@@ -22,8 +22,8 @@ pub fn is_reported(world: &mut World<'_>) -> Result<()> {
     // A dry run leaves the objects of other scenarios alone.
     let daemon =
         launcher(world, kubeconfig, &dir)?.start_with(|settings| settings.add_flags(&["--dry-run"]))?;
-    // gc-daemon is ready when it has listed everything. A watch that is still connecting would notice the freeze by
-    // itself, and pause the collection.
+    // gc-daemon is ready before it has opened all watches. A watch that is still connecting to the frozen server would
+    // time out, and /status would report that instead of the silence.
     let expected = other_watches + daemon.metric("gc_kind_synced", "")?;
     eventually("all watches are open", DEADLINE, || {
         let open = open_watches(&replica.api)?;
@@ -44,5 +44,5 @@ pub fn is_reported(world: &mut World<'_>) -> Result<()> {
 }
 
 fn open_watches(api: &Api) -> Result<f64> {
-    Ok(sum_of_samples(&api.text("/metrics")?, "apiserver_longrunning_requests", "verb=\"WATCH\""))
+    Ok(sum_of_samples(&api.metrics()?, "apiserver_longrunning_requests", "verb=\"WATCH\""))
 }

@@ -34,7 +34,7 @@ fn uninstall(world: &mut World<'_>) -> Result<()> {
     nothing_is_deleted_before_it_is_safe(lab)?;
     forbidden_deletion_leaves_the_contents(lab)?;
     built_in_rules_are_known(lab)?;
-    own_permissions_go_last(lab)?;
+    lost_permission_ends_the_wait(lab)?;
     let python = operator::kopf().with_file_name("python");
     let typed =
         format!("echo y | '{}' -c '{TERMINAL}' 'cat bundle.yaml | kubectl gc delete -f -'", python.display());
@@ -110,7 +110,7 @@ fn built_in_rules_are_known(lab: &mut Lab) -> Result<()> {
 }
 
 /// Continues with the bindings that [`built_in_rules_are_known`] has given to alice.
-fn own_permissions_go_last(lab: &mut Lab) -> Result<()> {
+fn lost_permission_ends_the_wait(lab: &mut Lab) -> Result<()> {
     const AS_ALICE: &str = "-n default --as alice --yes --allow-unlisted --no-save";
     lab.run(
         "kubectl create rolebinding spare -n default --clusterrole system:aggregate-to-admin --user alice",
@@ -118,8 +118,8 @@ fn own_permissions_go_last(lab: &mut Lab) -> Result<()> {
     )?;
     contains(&lab.run(&format!("kubectl gc delete rolebinding/spare {AS_ALICE}"), 0)?, &["Done."])?;
 
-    // The pod has no kubelet and stays terminating, so the command still waits when RBAC has lost the binding.
-    // Only this one lets alice read pods.
+    // No other RoleBinding lets alice read pods. The pod has no kubelet and stays terminating, so the command is still
+    // waiting for it when she loses that permission.
     let own = "rolebinding/system:aggregate-to-view";
     lab.run(r#"kubectl run last -n default --image a --overrides '{"spec":{"nodeName":"none"}}'"#, 0)?;
     let output = lab.run(&format!("kubectl gc delete {own} pod/last {AS_ALICE}"), 1)?;
