@@ -134,8 +134,9 @@ fn gctest() -> Step {
     // With the flags that the rig is built with, Go reuses the packages that it has compiled for kube-apiserver.
     let envtest = format!("KUBEBUILDER_ASSETS=$({SUITES} rig) KUBEBUILDER_CONTROLPLANE_START_TIMEOUT=90s");
     let vet = "CGO_ENABLED=0 go -C contrib/gctest/example vet -trimpath gc-daemon.invalid/gctest .";
+    // One test compiles gc-daemon. Beside the other suites, that can take longer than Go's default of ten minutes.
     let test = format!(
-        "{GO_MEMORY} {PROGRAMS} {envtest} CGO_ENABLED=0 go -C contrib/gctest/example test -trimpath -count=1 gc-daemon.invalid/gctest ."
+        "{GO_MEMORY} {PROGRAMS} {envtest} CGO_ENABLED=0 go -C contrib/gctest/example test -trimpath -count=1 -timeout=30m gc-daemon.invalid/gctest ."
     );
     let verify = "go -C contrib/gctest/example mod verify";
     Step::new("gctest", &[vet, verify, &test]).needs(&["build"])
