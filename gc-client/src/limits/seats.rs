@@ -5,8 +5,8 @@
 //! accepts, and the limit becomes three quarters of them. The rest is left to watches and to the renewal of a Lease,
 //! which need seats too. Successes raise the limit again, until the next rejection.
 //!
-//! A gateway can reject a part of all requests, however few they are. So if a request is rejected although it was the
-//! only one, the limit ends. For a while, only a large share of rejections brings it back.
+//! A gateway can reject a part of all requests, however few they are. So the limit ends if lowering it has not
+//! helped, or cannot help. For a while, only a large share of rejections brings it back.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -23,6 +23,8 @@ const COUNTED_FOR: Duration = Duration::from_secs(1);
 /// If a kind of request was rejected in this many different seconds and never served in between, fewer requests do not
 /// help it. It may have a priority level of its own, or an overloaded aggregated API. It then lowers the limit no more.
 const REJECTED_SECONDS_MAX: u32 = 3;
+/// The limit has not helped if this many requests that obeyed it are rejected before it rises again.
+const FUTILE_REJECTIONS: u32 = 2;
 /// While rejections are not caused by this client, more than this many of the last 32 requests must get one to lower the limit.
 const UNRELATED_REJECTIONS_MAX: u32 = 10;
 /// The size of [`Seats::rejections`] at which it is cleared.
@@ -54,6 +56,8 @@ struct Limit {
     rejected_at: Duration,
     /// The successes since `seats` has changed.
     successes: usize,
+    /// The rejections of requests that began under a lowered limit, since `seats` has last risen.
+    futile_rejections: u32,
 }
 
 #[derive(Debug)]
@@ -117,19 +121,28 @@ impl<K: Clone + PartialEq> Seats<K> {
         if limit.successes >= limit.seats {
             limit.seats += 1;
             limit.successes = 0;
+            limit.futile_rejections = 0;
         }
     }
 
     /// Records that the server had no seat for `request`, and frees its seat here.
     pub fn rejected(&mut self, request: &K, kind: &str, now: Duration) {
+        let taken_at = self.taken.iter().find(|seat| seat.holder == *request).map(|seat| seat.taken_at);
         self.leave(request);
         self.recent = self.recent << 1 | 1;
         if self.count_rejection(kind, now) > REJECTED_SECONDS_MAX {
             return;
         }
-        if self.taken.is_empty() && self.limit(now).is_some_and(|limit| limit.seats == 1) {
-            self.limit = None;
-            self.unrelated_until = now + LIMITED_FOR;
+        let mut futile_rejections = 0;
+        if let Some(limit) = self.limit(now) {
+            // A rejection after the pause only shows that the limit has risen too far.
+            let is_futile = Some(limit.rejected_at) < taken_at && now < limit.rejected_at + HELD_FOR;
+            futile_rejections = limit.futile_rejections + u32::from(is_futile);
+            let was_alone = self.taken.is_empty() && limit.seats == 1;
+            if was_alone || FUTILE_REJECTIONS <= futile_rejections {
+                self.limit = None;
+                self.unrelated_until = now + LIMITED_FOR;
+            }
         }
         if now < self.unrelated_until && self.recent.count_ones() <= UNRELATED_REJECTIONS_MAX {
             return;
@@ -141,7 +154,7 @@ impl<K: Clone + PartialEq> Seats<K> {
             Some(limit) => (in_flight.max(limit.seats - 1) * 3 / 4).min(limit.seats),
         };
         let seats = seats.max(1);
-        self.limit = Some(Limit { seats, rejected_at: now, successes: 0 });
+        self.limit = Some(Limit { seats, rejected_at: now, successes: 0, futile_rejections });
     }
 
     /// Whether [`Seats::served`] would change anything.
@@ -259,6 +272,18 @@ mod tests {
         (3..30).for_each(|request| seats.rejected(&request, PODS, ms(2)));
         (0..3).for_each(|request| seats.leave(&request));
         assert_eq!(free(&mut seats, ms(2)), 2, "its own load still limits the client");
+    }
+
+    #[test]
+    fn f5_limit_ends_if_lowering_it_does_not_help() {
+        let mut seats = after_burst(20);
+        (0..32).for_each(|_| seats.served(PODS, ms(0)));
+        let limits = [1, 2].map(|now| {
+            assert!(seats.take(&0, ms(now)));
+            seats.rejected(&0, PODS, ms(now));
+            free(&mut seats, ms(now))
+        });
+        assert_eq!(limits, [10, 100]);
     }
 
     /// Forty workers always have a request. The server needs 10 ms for each, and has no queue.

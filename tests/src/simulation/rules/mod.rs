@@ -233,5 +233,10 @@ pub const RULES: &[Rule] = &[
         SEATS,
         ["self.count_rejection(kind, now) > REJECTED_SECONDS_MAX", "false"],
     ),
-    replace("AllRejectionsAreOurs", "random_rejections", SEATS, ["self.taken.is_empty()", "false"]),
+    replace(
+        "AllRejectionsAreOurs",
+        "random_rejections",
+        SEATS,
+        ["was_alone || FUTILE_REJECTIONS <= futile_rejections", "false"],
+    ),
 ];
