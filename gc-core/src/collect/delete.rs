@@ -81,6 +81,12 @@ impl DeleteAttempt {
         }
     }
 
+    /// Whether the last request is the patch that removes the finalizer `foregroundDeletion`. A caller that has waited
+    /// since the step must not send it if a dependent blocks the node by now (D3).
+    pub fn removes_foreground_finalizer(&self) -> bool {
+        matches!(&self.stage, Stage::Foreground(patch) if patch.is_removing_finalizer())
+    }
+
     /// Records that the next reply comes from a request that was sent earlier, for example as a prefetch. The age of
     /// that reply is then measured from `sent_at`.
     pub fn was_sent_at(&mut self, sent_at: Duration) {

@@ -107,6 +107,11 @@ impl PatchAttempt {
         matches!(self.change, Change::Unblock(_))
     }
 
+    /// Whether the request in flight is the patch that removes a finalizer.
+    pub(crate) fn is_removing_finalizer(&self) -> bool {
+        self.sent == Sent::Patch && matches!(self.change, Change::RemoveFinalizer(_))
+    }
+
     /// Whether `reply` shows that the object's resourceVersion is no longer `graph_version`.
     pub(crate) fn shows_stale_graph(&self, reply: Option<&Reply>) -> bool {
         self.graph_version.is_some_and(|version| match (self.sent, reply) {

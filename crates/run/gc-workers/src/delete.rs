@@ -4,7 +4,7 @@ use gc_api::{Outcome, Reply, Request, Step};
 use gc_core::DeleteAttempt;
 use gc_core::recording::{AttemptId, AttemptStep};
 use gc_fair::{Class, Ending, Work};
-use gc_graph::Uid;
+use gc_graph::{Node, Uid};
 
 use crate::conflicts;
 use crate::host::{Host, Report};
@@ -147,5 +147,12 @@ async fn send(host: &impl Host, attempt: &DeleteAttempt, request: &Request) -> R
         }
         _ => None,
     };
-    requests::send(host, request, attempt.reason(), attempt.needs_owner_references()).await
+    // A blocking dependent can appear while the patch of its owner waits (D3).
+    let last_check = || {
+        let is_blocked = attempt.removes_foreground_finalizer()
+            && host.state().graph().get(attempt.uid()).is_some_and(Node::is_blocked);
+        if is_blocked { Err(NotSent::BlockedAgain) } else { Ok(()) }
+    };
+    requests::send_checked(host, request, attempt.reason(), attempt.needs_owner_references(), last_check)
+        .await
 }

@@ -23,6 +23,8 @@ pub(crate) enum NotSent {
     NoSlot(Duration),
     /// The API server is overloaded, and too many requests are ahead of this one.
     NoSeat,
+    /// The owner has got a blocking dependent after the decision to remove its finalizer.
+    BlockedAgain,
     /// The workers were paused after the decision to write.
     Paused,
     Stopping,
@@ -53,6 +55,7 @@ impl NotSent {
             }
             NotSent::NoSlot(delay) => wait_for_slot(delay),
             NotSent::NoSeat => Outcome::RetryAfter(NO_SEAT_DELAY, "the API server is overloaded".into()),
+            NotSent::BlockedAgain => retry("a new dependent appeared"),
             NotSent::Paused => retry("collection is paused"),
             NotSent::Stopping => retry("the program stops"),
         }

@@ -25,6 +25,17 @@ pub(crate) async fn send(
     reason: Reason<'_>,
     needs_owner_references: bool,
 ) -> Result<Reply, NotSent> {
+    send_checked(host, request, reason, needs_owner_references, || Ok(())).await
+}
+
+/// Like [`send`], with a check after all waits. Its error cancels the request.
+pub(crate) async fn send_checked(
+    host: &impl Host,
+    request: &Request,
+    reason: Reason<'_>,
+    needs_owner_references: bool,
+    last_check: impl FnOnce() -> Result<(), NotSent>,
+) -> Result<Reply, NotSent> {
     let mut _token = None;
     let mut seat = None;
     if host.mode().reaches_server(request) {
@@ -37,6 +48,10 @@ pub(crate) async fn send(
         write => Work::Write(write.target()),
     };
     let permit = admit(host, work).await.map_err(|it| NotSent::Unanswered(it.delay))?;
+    if let Err(not_sent) = last_check() {
+        permit.finish(RequestEnd::NotSent);
+        return Err(not_sent);
+    }
     let call = Call { request, reason, needs_owner_references, timeout: permit.timeout() };
     let Some((reply, end)) = host.send(call, seat.as_ref()).await else {
         permit.finish(RequestEnd::NotSent);
