@@ -4,7 +4,7 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-/// A rate-limited add, for which a [custom limiter](crate::Queue::with_custom_limiter) chooses the delay.
+/// A rate-limited add, for which a [custom limiter](crate::Queue::with_custom_limiter) chooses the back-off.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Retry<'item, T> {
@@ -12,11 +12,11 @@ pub struct Retry<'item, T> {
     pub item: &'item T,
     /// The item's flow.
     pub flow: u64,
-    /// Number of earlier rate-limited adds since the item was last forgotten. It is 0 after the first failure.
+    /// The item's retry count before this add. It is 0 after the first failure.
     pub requeues: u32,
     /// The queue's time.
     pub now: Duration,
-    /// The delay that the queue's [`RateLimiter`](crate::RateLimiter) has calculated.
+    /// The back-off that the queue's [`RateLimiter`](crate::RateLimiter) has calculated.
     pub suggested_delay: Duration,
 }
 

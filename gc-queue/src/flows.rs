@@ -2,7 +2,7 @@
 //! fewest workers is served first. If several flows occupy equally few, they take turns.
 //!
 //! This rule applies within the highest priority that has a ready item. A flow has a [`Lane`] for each priority, but
-//! only one rate limiter and one count of workers.
+//! only one count of workers.
 
 use std::collections::BTreeMap;
 
@@ -10,22 +10,16 @@ use hashbrown::HashMap;
 
 use crate::lane::Lane;
 use crate::priorities::{self, Priorities};
-use crate::rate_limiter::{RateLimiter, Scope};
-use crate::spent_limiters::SpentLimiters;
-use crate::time::Nanos;
 use crate::turns::Turns;
 
 /// The flow of items that are added without a flow key.
 pub(crate) const DEFAULT: u64 = 0;
 
-/// When only the default flow remains, `Flows::flows` shrinks to this capacity.
-const FLOWS_KEPT: usize = 64;
-
 /// The maximum number of flows that `next` compares to choose an item. `next` stops at the first flow that occupies no
 /// worker, so it reaches this limit only if at least this many workers are busy.
 const FLOWS_COMPARED_MAX: usize = 128;
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Flows {
     /// Index 0 holds the [`DEFAULT`] flow, which is never removed. Items of that flow need no lookup in `by_key`.
     flows: Vec<Flow>,
@@ -38,12 +32,11 @@ pub(crate) struct Flows {
     /// Lets a [`Lane`] find a ready item without a search.
     positions: Vec<u32>,
     len: usize,
-    /// The rate limiter that each new flow copies, so that the failures of one flow do not delay the retries of others.
-    rate_limiter: RateLimiter,
-    spent_limiters: SpentLimiters,
+    /// A flow that occupies this many workers gets no further one.
+    pub(crate) workers_max: u32,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Flow {
     key: u64,
     /// The flow's ready items of the default priority.
@@ -52,7 +45,6 @@ struct Flow {
     items: u32,
     /// Number of the flow's items that are being processed.
     processing: u32,
-    rate_limiter: RateLimiter,
 }
 
 /// The item that [`Flows::next`] has chosen.
@@ -63,14 +55,22 @@ pub(crate) struct Turn {
     flow: u32,
 }
 
-impl Flows {
-    pub(crate) fn new(rate_limiter: RateLimiter) -> Flows {
-        let mut flows = Flows { rate_limiter, ..Flows::default() };
-        let default = flows.new_flow(DEFAULT);
-        flows.flows.push(default);
-        flows
+impl Default for Flows {
+    fn default() -> Flows {
+        Flows {
+            flows: vec![Flow::default()],
+            free: Vec::new(),
+            by_key: HashMap::new(),
+            turns: Turns::default(),
+            priorities: None,
+            positions: Vec::new(),
+            len: 0,
+            workers_max: u32::MAX,
+        }
     }
+}
 
+impl Flows {
     /// Increments the item count of the flow with this key, creating the flow if needed. Returns the flow's index. The
     /// items of the default flow are not counted.
     #[inline]
@@ -84,31 +84,23 @@ impl Flows {
         flow
     }
 
-    /// Decrements the flow's item count, and removes the flow when the count reaches zero. Does nothing for the default
-    /// flow.
+    /// Decrements the flow's item count. When the count reaches zero, removes the flow and returns its key. Does nothing
+    /// for the default flow.
     #[inline]
-    pub(crate) fn leave(&mut self, now: Nanos, flow: u32) {
-        if flow != 0 {
-            self.leave_counted(now, flow);
-        }
+    pub(crate) fn leave(&mut self, flow: u32) -> Option<u64> {
+        if flow == 0 { None } else { self.leave_counted(flow) }
     }
 
-    fn leave_counted(&mut self, now: Nanos, flow: u32) {
+    fn leave_counted(&mut self, flow: u32) -> Option<u64> {
         let left = &mut self.flows[flow as usize];
         left.items -= 1;
-        if left.items == 0 {
-            if self.rate_limiter.scope == Scope::Flow {
-                self.spent_limiters.put(now, left.key, &left.rate_limiter);
-            }
-            left.ready = Lane::default();
-            self.by_key.remove(&left.key);
-            self.free.push(flow);
-            if self.by_key.is_empty() {
-                self.flows.truncate(1);
-                self.flows.shrink_to(FLOWS_KEPT);
-                (self.free, self.by_key) = (Vec::new(), HashMap::new());
-            }
+        if left.items > 0 {
+            return None;
         }
+        left.ready = Lane::default();
+        self.by_key.remove(&left.key);
+        self.free.push(flow);
+        Some(left.key)
     }
 
     /// Whether an item stays in `flow` when it is added again with the flow key `key`.
@@ -118,16 +110,6 @@ impl Flows {
 
     pub(crate) fn key(&self, flow: u32) -> u64 {
         self.flows[flow as usize].key
-    }
-
-    /// Whether all flows use the rate limiter of the default flow.
-    pub(crate) fn shares_rate_limiter(&self) -> bool {
-        self.rate_limiter.scope == Scope::Queue
-    }
-
-    pub(crate) fn rate_limiter(&mut self, flow: u32) -> &mut RateLimiter {
-        let flow = if self.shares_rate_limiter() { 0 } else { flow };
-        &mut self.flows[flow as usize].rate_limiter
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -153,7 +135,7 @@ impl Flows {
 
     /// Moves a ready item to the end of its flow in another priority. The other items keep their order.
     pub(crate) fn move_to_priority(&mut self, flow: u32, slot: u32, priority: i32) {
-        self.remove_with(flow, slot, Lane::remove);
+        self.remove(flow, slot);
         self.set_priority(slot, priority);
         self.push(flow, slot);
     }
@@ -168,6 +150,11 @@ impl Flows {
             lane.push(slot, positions);
         });
         self.len += 1;
+    }
+
+    /// Removes a ready item from its flow. The other items keep their order.
+    pub(crate) fn remove(&mut self, flow: u32, slot: u32) {
+        self.remove_with(flow, slot, Lane::remove);
     }
 
     /// Removes a ready item from its flow, and moves the flow's last item of the same priority into the gap.
@@ -202,34 +189,43 @@ impl Flows {
         }
     }
 
-    /// Chooses the next item to process.
+    /// Chooses the next item to process. A flow that may have no further worker is passed over, even for a flow whose
+    /// items have a lower priority.
     #[inline]
     pub(crate) fn next(&self) -> Option<Turn> {
-        if let Some(others) = &self.priorities
-            && let Some((priority, turns)) = others.highest()
-            && (priority > priorities::DEFAULT || self.turns.is_empty())
-        {
+        let Some(others) = &self.priorities else { return self.next_of_default_priority() };
+        let next_of = |(priority, turns)| {
             let flow = self.least_busy(turns)?;
-            return Some(Turn { slot: others.lane(priority, flow)?.front()?, priority, flow });
-        }
-        let flow = self.turns.only().or_else(|| self.least_busy(&self.turns))?;
+            Some(Turn { slot: others.lane(priority, flow)?.front()?, priority, flow })
+        };
+        let higher = others.descending(priorities::DEFAULT..).find_map(next_of);
+        let not_lower = higher.or_else(|| self.next_of_default_priority());
+        not_lower.or_else(|| others.descending(..priorities::DEFAULT).find_map(next_of))
+    }
+
+    #[inline]
+    fn next_of_default_priority(&self) -> Option<Turn> {
+        let flow = self.least_busy(&self.turns)?;
         let slot = self.flows[flow as usize].ready.front()?;
         Some(Turn { slot, priority: priorities::DEFAULT, flow })
     }
 
-    /// The first of the flows that occupy the fewest workers.
+    /// The first of the flows that occupy the fewest workers, and that may have one more.
     ///
     /// Plain round-robin order would be unfair, because a flow with slow items would soon occupy all workers.
+    #[inline]
     fn least_busy(&self, turns: &Turns) -> Option<u32> {
+        let workers = turns.iter().map(|flow| (flow, self.flows[flow as usize].processing));
         let mut best = None;
         let mut fewest = u32::MAX;
-        for flow in turns.iter().take(FLOWS_COMPARED_MAX) {
-            let processing = self.flows[flow as usize].processing;
-            if processing < fewest {
+        for (flow, workers) in
+            workers.filter(|(_, workers)| *workers < self.workers_max).take(FLOWS_COMPARED_MAX)
+        {
+            if workers < fewest {
                 best = Some(flow);
-                fewest = processing;
+                fewest = workers;
             }
-            if processing == 0 {
+            if workers == 0 {
                 break;
             }
         }
@@ -286,35 +282,36 @@ impl Flows {
         self.flows[to as usize].processing += 1;
     }
 
-    /// Replaces each slot with the result of `new_slot`, or drops it if the result is `None`. Keeps the order, and
-    /// frees unused memory.
-    pub(crate) fn rebuild(&mut self, new_slot: impl Fn(u32) -> Option<u32>) {
+    /// Updates the slots after the queue has compacted its entries, and compacts the flows. Keeps the order, and frees
+    /// unused memory. Returns the new index for each old index of a flow.
+    pub(crate) fn renumber(&mut self, new_slots: &[u32]) -> Vec<u32> {
+        let empty = Flows { workers_max: self.workers_max, ..Flows::default() };
+        let mut old = std::mem::replace(self, empty);
+        self.flows[0].processing = old.flows[0].processing;
+        let mut new_flows = vec![0; old.flows.len()];
+        for (flow, new) in old.flows.iter().zip(&mut new_flows).filter(|(flow, _)| flow.items > 0) {
+            *new = self.add_flow(flow.key);
+            self.flows[*new as usize] = Flow { ready: Lane::default(), ..*flow };
+        }
         // The priorities come first, because `push` reads them.
-        let others = self.priorities.take().unwrap_or_default();
+        let others = old.priorities.unwrap_or_default();
         for (slot, priority) in others.slots() {
-            if let Some(slot) = new_slot(slot) {
-                self.set_priority(slot, priority);
-            }
+            self.set_priority(new_slots[slot as usize], priority);
         }
         let mut lanes = others.into_lanes();
-        for flow in std::mem::take(&mut self.turns).iter() {
-            lanes.push((flow, std::mem::take(&mut self.flows[flow as usize].ready)));
+        for flow in old.turns.iter() {
+            lanes.push((flow, std::mem::take(&mut old.flows[flow as usize].ready)));
         }
-        // The remaining lanes are empty, but can still hold memory.
-        for flow in &mut self.flows {
-            flow.ready = Lane::default();
-        }
-        self.len = 0;
-        self.positions = Vec::new();
         for (flow, lane) in lanes {
-            for slot in lane.into_slots().filter_map(&new_slot) {
-                self.push(flow, slot);
+            for slot in lane.into_slots() {
+                self.push(new_flows[flow as usize], new_slots[slot as usize]);
             }
         }
+        new_flows
     }
 
     fn add_flow(&mut self, key: u64) -> u32 {
-        let flow = self.new_flow(key);
+        let flow = Flow { key, ..Flow::default() };
         let index = match self.free.pop() {
             Some(index) => {
                 self.flows[index as usize] = flow;
@@ -328,11 +325,6 @@ impl Flows {
         };
         self.by_key.insert(key, index);
         index
-    }
-
-    fn new_flow(&mut self, key: u64) -> Flow {
-        let rate_limiter = self.spent_limiters.take(key).unwrap_or_else(|| self.rate_limiter.clone());
-        Flow { key, ready: Lane::default(), items: 0, processing: 0, rate_limiter }
     }
 }
 
@@ -352,7 +344,7 @@ mod tests {
 
     #[test]
     fn f2_flows_take_turns_and_keep_their_order() {
-        let mut flows = Flows::new(RateLimiter::default());
+        let mut flows = Flows::default();
         let (many, few) = (flows.join(7), flows.join(8));
         (0..5).for_each(|slot| flows.push(many, slot));
         (10..12).for_each(|slot| flows.push(few, slot));
@@ -363,49 +355,47 @@ mod tests {
 
     #[test]
     fn f2_dropped_items_do_not_reorder_others() {
-        let mut flows = Flows::new(RateLimiter::default());
+        let mut flows = Flows::default();
         let (odd, even) = (flows.join(1), flows.join(2));
         (0..10).for_each(|slot| flows.push(if slot % 2 == 1 { odd } else { even }, slot));
-        flows.rebuild(|slot| slot.checked_sub(5));
+        (0..5).for_each(|slot| flows.remove(if slot % 2 == 1 { odd } else { even }, slot));
+        flows.renumber(&[0, 0, 0, 0, 0, 0, 1, 2, 3, 4]);
         assert_eq!(flows.len(), 5);
         assert_eq!(pop_all(&mut flows), [1, 0, 3, 2, 4]);
     }
 
     #[test]
     fn f2_items_are_found_after_any_change() {
-        let mut flows = Flows::new(RateLimiter::default());
+        let mut flows = Flows::default();
         (0..10).for_each(|slot| flows.push(0, slot));
         assert_eq!([pop(&mut flows), pop(&mut flows)], [Some(0), Some(1)]);
         [3, 9, 7].into_iter().for_each(|slot| flows.swap_remove(0, slot));
-        flows.rebuild(|slot| (slot != 2).then_some(slot));
+        flows.remove(0, 2);
+        flows.renumber(&[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
         flows.swap_remove(0, 4);
         assert_eq!((flows.len(), pop_all(&mut flows)), (3, vec![8, 6, 5]));
     }
 
     #[test]
     fn only_items_with_priorities_need_their_memory() {
-        let mut flows = Flows::new(RateLimiter::default());
+        let mut flows = Flows::default();
         flows.set_priority(0, priorities::DEFAULT);
         flows.push(0, 0);
         assert!(flows.priorities.is_none());
         flows.move_to_priority(0, 0, 5);
         assert_eq!(pop_all(&mut flows), [0]);
         assert_eq!(flows.lanes().count(), 0);
-        flows.rebuild(Some);
+        flows.renumber(&[0]);
         assert!(flows.priorities.is_none());
     }
 
     #[test]
     fn f3_empty_flows_are_removed() {
-        let mut flows = Flows::new(RateLimiter::default());
+        let mut flows = Flows::default();
         for key in 1..1_000 {
             let flow = flows.join(key);
-            flows.leave(0, flow);
+            assert_eq!(flows.leave(flow), Some(key));
         }
-        assert_eq!((flows.flows.len(), flows.free.len(), flows.by_key.capacity()), (1, 0, 0));
-        let many: Vec<u32> = (1..1_000).map(|key| flows.join(key)).collect();
-        many.into_iter().for_each(|flow| flows.leave(0, flow));
-        assert_eq!((flows.flows.len(), flows.free.len(), flows.by_key.capacity()), (1, 0, 0));
-        assert!(flows.flows.capacity() <= FLOWS_KEPT);
+        assert_eq!((flows.flows.len(), flows.by_key.len()), (2, 0));
     }
 }

@@ -26,6 +26,7 @@
 //! | wait for an item | [`Queue::get`] | [`Queue::get_async`] |
 //! | end its processing | [`Guard::finish_ok`], [`Guard::retry`] | the same |
 //! | shut down gracefully | [`Queue::shut_down_with_drain_timeout`] | [`Queue::shut_down_with_drain_async`] |
+//! | stop at once, and get the remaining items | [`Queue::shut_down_now`] | the same |
 //! | let a test wait for the workers | [`Queue::wait_until_idle`] | [`Queue::wait_until_idle_async`] |
 //! | export metrics | [`Queue::metrics`] | the same |
 //!
@@ -45,12 +46,12 @@
 //!   while being processed. Delayed items, and later retries and adds, are dropped.
 //!
 //! **Each add or retry is followed by a processing that begins after it,** or is counted in
-//! [`Snapshot::dropped_total`]. Only a shutdown and [`retain`](Queue::retain) drop work. Do not rely on the exact number
-//! of times that an item is handed out.
+//! [`Snapshot::dropped_total`]. Only a shutdown, [`remove`](Queue::remove) and [`retain`](Queue::retain) drop work. Do
+//! not rely on the exact number of times that an item is handed out.
 //!
 //! # Which method to use
 //!
-//! | You want to | Call | Failure count | The item comes back |
+//! | You want to | Call | Retry count | The item comes back |
 //! |---|---|---|---|
 //! | end after a success | [`Guard::finish_ok`] | reset | no |
 //! | end after a success, and repeat the work | [`Guard::finish_ok_and_requeue_after`] | reset | after the given delay |
@@ -58,12 +59,12 @@
 //! | retry a failure | [`Guard::retry`], or drop the guard | increased | when the rate limiter allows it |
 //! | retry with a shorter back-off | [`Guard::retry_capped`] | increased | the same, with a cap on the back-off |
 //! | retry at a time that you choose, *without the rate limiter* | [`Guard::retry_without_limit`] | increased | once, after the given delay |
-//! | give up | [`Queue::forget`], and then drop the guard | reset | no |
+//! | give up | [`Guard::give_up`] | reset | no |
 //! | give up until the next add | [`Guard::finish_without_retry`] | kept | no |
-//! | know whether a worker would get an item now | [`Queue::is_empty`] and [`Queue::len`], which count only ready items | | |
+//! | know whether an item is ready | [`Queue::is_empty`] and [`Queue::len`], which count only ready items | | |
 //! | know whether any work is left | [`Queue::items_len`], which also counts delayed items and those in progress | | |
 //!
-//! No method limits the number of retries. Check [`Guard::num_requeues`] for that.
+//! No method limits the number of retries. [`Guard::num_requeues`] returns the retry count, under its name in client-go.
 //!
 //! # Delays
 //!
@@ -80,8 +81,11 @@
 //!
 //! # Failures and rate limits
 //!
-//! [`Guard::retry`] adds the item again. The delay grows with each failure, until a success resets the
-//! failure count. The first retry is delayed too, by the base delay (kubernetes#108343). A plain add is never delayed.
+//! [`Guard::retry`] adds the item again. Its *back-off* grows with each failure, until a success resets the retry
+//! count. The first retry is delayed too, by the base delay (kubernetes#108343). A plain add is never delayed.
+//!
+//! After its back-off, a retry takes a token from a [`TokenBucket`], and waits if there is none. So in every window of
+//! time, the retries that become ready stay within the burst and the rate of that bucket.
 //!
 //! If periodic work ends with `requeue_after`, its failures add up, however far apart they are. With the default
 //! limits, each retry after the 18th then waits 1,000 s.
@@ -111,9 +115,9 @@
 //! ```
 //!
 //! [`TokenBucket::every`] allows rates below one a second. With [`Queue::with_custom_limiter`], your own function chooses
-//! each delay.
+//! each back-off.
 //!
-//! Failure counts (*requeue counts*) use bounded memory. If an item leaves the queue and its count was not reset, the
+//! Retry counts use bounded memory. If an item leaves the queue and its count was not reset, the
 //! queue keeps the count for at least an hour, unless it reaches [`MAX_REMEMBERED_ITEMS`].
 //!
 //! # Flows
@@ -135,7 +139,8 @@
 //! ```
 //!
 //! The flow with the fewest items in progress goes first. So a tenant with slow items gets no further worker while a
-//! tenant that occupies fewer workers has a ready item.
+//! tenant that occupies fewer workers has a ready item. But it gets all workers while the others have none, and a later
+//! item must then wait for one of them. [`Config::max_workers_per_flow`] prevents that.
 //!
 //! Each flow has its own token bucket, so the failures of one tenant do not delay the retries of others. The bucket
 //! lasts until it has refilled, even if its flow is empty. [`RateLimiter::shared_by_flows`] makes one bucket limit all
@@ -170,10 +175,10 @@
 //!   that it was handed out with, unless you call [`Guard::set_priority`].
 //! - A delayed add without a priority, such as [`Queue::add_after`], keeps the priority of an item that is in the queue
 //!   or in progress.
-//! - Flows share the workers within one priority. A flow has one rate limiter and one count of workers for all its
+//! - Flows share the workers within one priority. A flow has one token bucket and one count of workers for all its
 //!   priorities.
-//! - **Priorities are strict.** While a higher priority has ready items, lower ones get no worker, whatever their flow.
-//!   So if a tenant can cause any number of adds, such as changes of its objects, give those no higher priority than the
+//! - **Priorities are strict.** While a higher priority has ready items, lower ones get no worker, whatever their flow,
+//!   unless the flows of those items have reached their limit on workers. So if a tenant can cause any number of adds, such as changes of its objects, give those no higher priority than the
 //!   work of other tenants. [`Snapshot::longest_wait_seconds`] and [`Queue::len_by_priority`] show a priority that starves.
 //!
 //! The first three rules are those of controller-runtime's priority queue. Its order differs in one respect: there, an
@@ -223,6 +228,8 @@
 //! assert_eq!(queue.try_get().as_deref(), Some(&"next week"));
 //! ```
 //!
+//! [`Clock::Custom`] takes a clock of your own, such as that of tokio, whose time a test can pause.
+//!
 //! A simulation in a single thread can use the inner [`WorkQueue`] instead. It is plain data, without locks, threads or
 //! a clock. The caller passes the time and asks when the next item is due, so runs are deterministic.
 //! [`WorkQueue::advance_to`] takes a point in time, while [`Queue::advance`] takes a duration.
@@ -269,8 +276,8 @@
 //!
 //! # Speed
 //!
-//! `cargo run --release -p gc-queue --example speed` measures the speed. `cargo xtask bench --rows queue` compares it
-//! with client-go's queue, which runs the same workloads on the same machine, in alternating runs.
+//! `cargo run --release -p gc-queue --example speed` measures the speed, and the example `scaling` each operation with
+//! 100,000 and 1,000,000 items. `cargo xtask bench --rows queue` compares the speed with client-go's queue, which runs the same workloads on the same machine, in alternating runs.
 //!
 //! - This queue is two to three times as fast as client-go's, with or without metrics. For delayed items, it is up to
 //!   six times as fast.
@@ -286,9 +293,9 @@
 //! - Items can have priorities, and can belong to flows that take turns. In client-go, all items share one order
 //!   and one rate limiter.
 //! - An immediate add cancels the delay of the same item. In client-go, the item is handed out for both.
-//! - A rate-limit token is taken only if the item has to wait for it, and is returned if an immediate add or
-//!   `reschedule_after` cancels the delay. In client-go, each call takes a token, so a key that is added faster than
-//!   the rate accumulates hours of delay (controller-runtime#1594). As in client-go, each call counts as a requeue.
+//! - A retry takes its token when it becomes ready, so one that is cancelled takes none. In client-go, each call
+//!   reserves a token. A key that is added faster than the rate then accumulates hours of delay
+//!   (controller-runtime#1594), and retries whose back-offs end together exceed the rate.
 //! - Draining also waits for ready items, not only for those that are being processed. Several threads can wait for the
 //!   same drain, and each can set a timeout. The result says how much work was dropped.
 //! - After a shutdown, `get` waits for an item that was added again while being processed. In client-go, it returns at
@@ -296,20 +303,22 @@
 //! - The depth counts only ready items (see [`Snapshot::depth`]).
 //! - If a worker panics or returns early, its item is retried. In client-go, the item is only marked as done, provided that the worker
 //!   defers `Done`.
-//! - Requeue counts use bounded memory, even if the caller never forgets an item.
+//! - Retry counts use bounded memory, even if the caller never forgets an item.
 #![forbid(unsafe_code)]
 
 mod add_options;
 mod custom_limiter;
+mod delays;
 mod extensible;
 mod flows;
+mod in_progress;
 mod lane;
 mod metrics;
 mod priorities;
 mod queue;
 mod rate_limiter;
 mod remembered;
-mod spent_limiters;
+mod retries;
 mod time;
 mod timers;
 mod turns;

@@ -23,7 +23,7 @@ pub struct Snapshot {
     pub waiting: usize,
     /// Items that workers are processing.
     pub processing: usize,
-    /// Items outside the queue whose requeue count is still stored; see
+    /// Items outside the queue whose retry count is still stored; see
     /// [`MAX_REMEMBERED_ITEMS`](crate::MAX_REMEMBERED_ITEMS).
     pub remembered: usize,
     /// Number of adds, excluding duplicates. An add is a duplicate if the item is already ready, or will be ready when
@@ -31,8 +31,8 @@ pub struct Snapshot {
     pub adds_total: u64,
     /// Number of adds with a delay (`add_after`, `add_rate_limited`, `reschedule_after`), even if they change nothing.
     pub retries_total: u64,
-    /// Number of adds, retries and requeues that lead to no processing, because the queue was shut down or `retain` has
-    /// dropped their item. client-go has no such metric.
+    /// Number of adds, retries and requeues that lead to no processing, because the queue was shut down or their item
+    /// was removed. client-go has no such metric.
     pub dropped_total: u64,
     /// How long items waited for a worker, in seconds, measured from when they were added or became due.
     pub queue_duration_seconds: Histogram,

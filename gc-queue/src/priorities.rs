@@ -1,6 +1,7 @@
 //! The data that only priorities other than 0 need. A queue allocates it when it gets the first such item.
 
 use std::collections::BTreeMap;
+use std::ops::RangeBounds;
 
 use hashbrown::HashMap;
 
@@ -37,9 +38,9 @@ impl Priorities {
         (0..).zip(self.by_slot.iter().copied()).filter(|(_, priority)| *priority != DEFAULT)
     }
 
-    /// The highest priority with ready items, and its flows.
-    pub(crate) fn highest(&self) -> Option<(i32, &Turns)> {
-        self.turns.last_key_value().map(|(priority, turns)| (*priority, turns))
+    /// The priorities in `range` that have ready items, with their flows. The highest is first.
+    pub(crate) fn descending(&self, range: impl RangeBounds<i32>) -> impl Iterator<Item = (i32, &Turns)> {
+        self.turns.range(range).rev().map(|(priority, turns)| (*priority, turns))
     }
 
     pub(crate) fn lane(&self, priority: i32, flow: u32) -> Option<&Lane> {

@@ -14,6 +14,7 @@
 //! While a follower is waking up, no other getter is woken for a ready item. The getters leave a queue that was shut
 //! down in the same way, one after the other. Async getters have their own rules, in [`tasks`].
 
+mod config;
 mod drain;
 mod guard;
 mod tasks;
@@ -29,13 +30,14 @@ use std::time::{Duration, Instant};
 
 use hashbrown::DefaultHashBuilder;
 
+pub use self::config::{Clock, Config};
 pub use self::drain::Drain;
 pub use self::guard::{Guard, OwnedGuard};
 use self::wakers::Wakers;
 use crate::add_options::{AddOptions, Delay};
 use crate::custom_limiter::Retry;
-use crate::extensible::Extensible;
 use crate::flows;
+use crate::in_progress::Ticket;
 use crate::metrics::Snapshot;
 use crate::priorities;
 use crate::rate_limiter::RateLimiter;
@@ -44,44 +46,6 @@ use crate::work_queue::{Hash32, LastStep, Started, WorkQueue};
 /// The maximum time that the timekeeper sleeps before it checks the clock again. If the system's timers drift from its
 /// clock, this limits how late an item is handed out. client-go does the same.
 const LONGEST_SLEEP: Duration = Duration::from_secs(10);
-
-/// The clock of a [`Queue`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Clock {
-    /// The system's monotonic clock.
-    #[default]
-    System,
-    /// Time passes only when [`Queue::advance`] is called. For tests and simulations.
-    Manual,
-}
-
-/// The settings of a [`Queue`].
-///
-/// Later versions can add fields, so a literal must end with `..Config::default()`.
-#[derive(Clone, Debug)]
-pub struct Config {
-    /// Computes the back-off delay of retries.
-    pub rate_limiter: RateLimiter,
-    /// The clock that the queue reads.
-    pub clock: Clock,
-    /// Whether to measure how long items wait and how long they are processed. If false, the queue reads the clock only
-    /// for delayed items, which makes it about twice as fast.
-    pub timing: bool,
-    #[doc(hidden)]
-    pub _extensible: Extensible,
-}
-
-impl Default for Config {
-    fn default() -> Self {
-        Self {
-            rate_limiter: RateLimiter::default(),
-            clock: Clock::System,
-            timing: true,
-            _extensible: Extensible::default(),
-        }
-    }
-}
 
 /// A [`WorkQueue`] that threads share. A clone is another handle to the same queue.
 ///
@@ -148,14 +112,15 @@ impl<T: Eq + Hash + Clone> Default for Queue<T> {
 impl<T: Eq + Hash + Clone> Queue<T> {
     /// An empty queue.
     pub fn new(config: Config) -> Self {
-        Self::around(WorkQueue::new(config.rate_limiter), config.clock, config.timing)
+        Self::around(config, WorkQueue::new)
     }
 
-    /// An empty queue in which `limiter` chooses the delay of each rate-limited add, such as [`Guard::retry`].
+    /// An empty queue in which `limiter` chooses the back-off of each rate-limited add, such as [`Guard::retry`].
     ///
-    /// The limiter gets the delay of `config.rate_limiter` as a suggestion, which it can extend, shorten or ignore. The
-    /// queue counts and forgets the failures of each item, so the limiter needs no map of items. It is not called for
-    /// an item that is already ready, or that will be when its worker is done.
+    /// The limiter gets the back-off of `config.rate_limiter` as a suggestion, which it can extend, shorten or ignore.
+    /// Afterwards, the retry still waits for a token, if `config.rate_limiter` has a bucket. The queue keeps the retry
+    /// count of each item, so the limiter needs no map of items. It is not called for an item that is already ready, or
+    /// that will be when its worker is done.
     ///
     /// The limiter runs while the queue is locked, so it must be fast and must not call the queue. If it panics, the
     /// suggested delay applies.
@@ -183,11 +148,12 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         config: Config,
         limiter: impl FnMut(Retry<'_, T>) -> Duration + Send + Sync + 'static,
     ) -> Self {
-        let queue = WorkQueue::new(config.rate_limiter).with_custom_limiter(limiter);
-        Self::around(queue, config.clock, config.timing)
+        Self::around(config, |rate_limiter| WorkQueue::new(rate_limiter).with_custom_limiter(limiter))
     }
 
-    fn around(queue: WorkQueue<T>, clock: Clock, timing: bool) -> Self {
+    fn around(config: Config, new_queue: impl FnOnce(RateLimiter) -> WorkQueue<T>) -> Self {
+        let Config { rate_limiter, max_workers_per_flow, clock, timing, .. } = config;
+        let queue = new_queue(rate_limiter).with_max_workers_per_flow(max_workers_per_flow);
         let queue = if timing { queue } else { queue.without_timing() };
         let hasher = queue.hasher();
         let state = State {
@@ -210,7 +176,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
                 hasher,
                 clock,
                 timing,
-                start: Instant::now(),
+                start: clock.read().unwrap_or_else(Instant::now),
             }),
         }
     }
@@ -266,8 +232,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.change(true, |queue, now| queue.reschedule_after(now, item, delay));
     }
 
-    /// Resets the item's requeue count. If a worker holds the item, dropping its guard then gives up instead of
-    /// retrying. After a success, call [`Guard::finish_ok`] instead.
+    /// Resets the item's retry count, and so its back-off. It does nothing else: a delayed item stays delayed, and a
+    /// guard that is dropped still retries. A worker calls [`Guard::finish_ok`] or [`Guard::give_up`] instead.
     pub fn forget<Q: Eq + Hash + ?Sized>(&self, item: &Q)
     where
         T: Borrow<Q>,
@@ -275,7 +241,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.lock().queue.forget(item);
     }
 
-    /// How often the item was added with a rate limit since it was last forgotten.
+    /// The retry count: how often the item was added with a rate limit since it was last forgotten.
     pub fn num_requeues<Q: Eq + Hash + ?Sized>(&self, item: &Q) -> u32
     where
         T: Borrow<Q>,
@@ -356,7 +322,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         Some(started)
     }
 
-    /// Number of ready items. Other threads may change the number before the caller can use it.
+    /// Number of ready items, including those whose flow may have no further worker. Other threads may change the
+    /// number before the caller can use it.
     pub fn len(&self) -> usize {
         let (mut state, now) = self.lock_at(false);
         state.queue.advance_to(now);
@@ -375,6 +342,14 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         self.len() == 0
     }
 
+    /// Drops an item that is ready or delayed, and returns whether there was one. See [`WorkQueue::remove`].
+    pub fn remove<Q: Eq + Hash + ?Sized>(&self, item: &Q) -> bool
+    where
+        T: Borrow<Q>,
+    {
+        self.change(false, |queue, _| queue.remove(item))
+    }
+
     /// Drops the items for which `keep` returns false. See [`WorkQueue::retain`].
     pub fn retain(&self, keep: impl FnMut(&T) -> bool) {
         self.change(false, |queue, _| queue.retain(keep));
@@ -391,7 +366,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         state.queue.metrics(now)
     }
 
-    /// Moves a [`Clock::Manual`] forward by this duration, and wakes getters if items are due. With the system's clock,
+    /// Moves a [`Clock::Manual`] forward by this duration, and wakes getters if items are due. With another clock,
     /// this does nothing and returns false.
     pub fn advance(&self, by: Duration) -> bool {
         if self.shared.clock != Clock::Manual {
@@ -402,10 +377,11 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     }
 
     /// Applies `change` under the lock, then wakes a sleeping getter if there is work for it.
-    fn change<R>(&self, needs_time: bool, change: impl FnOnce(&mut WorkQueue<T>, Duration) -> R) {
+    fn change<R>(&self, needs_time: bool, change: impl FnOnce(&mut WorkQueue<T>, Duration) -> R) -> R {
         let (mut state, now) = self.lock_at(needs_time);
-        change(&mut state.queue, now);
+        let result = change(&mut state.queue, now);
         self.unlock(state);
+        result
     }
 
     /// Unlocks the queue, then wakes the threads and tasks that wait for its new state.
@@ -435,9 +411,9 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     }
 
     /// Ends the processing of a guard's item.
-    fn finish(&self, slot: u32, last_step: LastStep, priority: i32) {
+    fn finish(&self, ticket: Ticket, last_step: LastStep, priority: i32) {
         let (mut state, now) = self.lock_at(last_step.adds_again());
-        state.queue.done_slot(now, slot, last_step, priority);
+        state.queue.finish(now, ticket, last_step, priority);
         self.unlock(state);
     }
 
@@ -450,10 +426,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         let next_ready = state.queue.next_ready(now);
         if let (None, Some(until)) = (&state.timekeeper, next_ready) {
             state.timekeeper = Some(Timekeeper { until, woken: false });
-            let timeout = match self.shared.clock {
-                Clock::System => Some(until.saturating_sub(now).min(LONGEST_SLEEP)),
-                Clock::Manual => None,
-            };
+            let timeout =
+                (self.shared.clock != Clock::Manual).then(|| until.saturating_sub(now).min(LONGEST_SLEEP));
             state = wait(&self.shared.timekeeper, state, timeout);
             state.timekeeper = None;
             return state;
@@ -471,12 +445,13 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         state
     }
 
-    /// Locks the queue and returns the current time. If `needs_time` is set or timing metrics are on, the system clock
+    /// Locks the queue and returns the current time. If `needs_time` is set or timing metrics are on, the clock
     /// is read before locking, so that the lock is held for less time.
     #[inline(always)] // A call would return the lock and the time through memory.
     fn lock_at(&self, needs_time: bool) -> (MutexGuard<'_, State<T>>, Duration) {
-        if self.shared.clock == Clock::System && (needs_time || self.shared.timing) {
-            let now = self.shared.start.elapsed();
+        if (needs_time || self.shared.timing)
+            && let Some(now) = self.read_clock()
+        {
             return (self.lock(), now);
         }
         let state = self.lock();
@@ -484,20 +459,27 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         (state, now)
     }
 
-    /// Reads the system clock if `needs_time` is set or an item is delayed. Otherwise, and with a manual clock, returns
+    /// Reads the clock if `needs_time` is set or an item is delayed. Otherwise, and with a manual clock, returns
     /// the queue's last known time.
     fn now(&self, state: &State<T>, needs_time: bool) -> Duration {
-        if self.shared.clock == Clock::System && (needs_time || state.queue.waiting_len() > 0) {
-            self.shared.start.elapsed()
-        } else {
-            state.queue.now()
+        if (needs_time || state.queue.waiting_len() > 0)
+            && let Some(now) = self.read_clock()
+        {
+            return now;
         }
+        state.queue.now()
+    }
+
+    #[inline]
+    fn read_clock(&self) -> Option<Duration> {
+        Some(self.shared.clock.read()?.saturating_duration_since(self.shared.start))
     }
 
     fn lock(&self) -> MutexGuard<'_, State<T>> {
         // A poisoned lock is safe to use. Workers run, and panic, outside the lock. The only caller-supplied code that
-        // runs under the lock is the item's `Eq`, `Hash`, `Clone` and `Drop`, the `clone` of a waker and the predicate
-        // of `retain`, and these run while the queue is consistent. The panics of a custom limiter are caught.
+        // runs under the lock is the item's `Eq`, `Hash`, `Clone` and `Drop`, the `clone` of a waker, a custom clock
+        // and the predicate of `retain`, and these run while the queue is consistent. The panics of a custom limiter are
+        // caught.
         self.try_lock().unwrap_or_else(|| self.lock_contended())
     }
 
@@ -540,7 +522,7 @@ impl<T: Eq + Hash + Clone> State<T> {
 
     /// Whether `get` would return now, with an item or with `None`.
     fn can_get(&self) -> bool {
-        !self.queue.is_empty() || self.queue.is_exhausted()
+        self.queue.can_start() || self.queue.is_exhausted()
     }
 
     fn take_tasks_to_wake(&mut self) -> Vec<Waker> {

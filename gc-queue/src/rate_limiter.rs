@@ -8,7 +8,7 @@ use crate::time::{Nanos, to_nanos};
 /// and so turn the limit off.
 const REFILL_TIME_MAX: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
-/// A rule that calculates a delay from the number of an item's requeues. For a rule of your own, see
+/// A rule that calculates a delay from an item's retry count. For a rule of your own, see
 /// [`Queue::with_custom_limiter`](crate::Queue::with_custom_limiter).
 ///
 /// ```
@@ -27,31 +27,31 @@ const REFILL_TIME_MAX: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Limit {
-    /// `base × 2ⁿ` for an item that has been requeued `n` times, but at most `max`. If `base` is zero, there is no
+    /// `base × 2ⁿ` for an item with the retry count `n`, but at most `max`. If `base` is zero, there is no
     /// delay.
     Exponential {
-        /// The delay of the first requeue.
+        /// The delay of the first retry.
         base: Duration,
         /// The longest delay. The calculation never overflows.
         max: Duration,
     },
     /// A token bucket for all items of a flow, or with [`RateLimiter::shared_by_flows`] for all items of the queue.
     TokenBucket(TokenBucket),
-    /// `fast` for the first `max_fast_attempts` requeues of an item, then `slow`.
+    /// `fast` for the first `max_fast_attempts` retries of an item, then `slow`.
     FastSlow {
-        /// The delay of the first requeues.
+        /// The delay of the first retries.
         fast: Duration,
-        /// The delay of all later requeues.
+        /// The delay of all later retries.
         slow: Duration,
-        /// Number of requeues with the fast delay.
+        /// Number of retries with the fast delay.
         max_fast_attempts: u32,
     },
     /// Evaluates all of these limits, and returns the longest delay. An empty list means no delay.
     MaxOf(Vec<Limit>),
 }
 
-/// A bucket of tokens that is filled at a constant rate. If the bucket is empty, the caller reserves a future token and
-/// is told how long to wait for it.
+/// A bucket of tokens that is filled at a constant rate. In a queue, a retry takes a token when its back-off has ended,
+/// and waits if there is none. [`RateLimiter::when`] instead reserves a future token, and returns the wait for it.
 ///
 /// ```
 /// use gc_queue::{Limit, RateLimiter, TokenBucket};
@@ -72,14 +72,13 @@ pub struct TokenBucket {
     full_at: Nanos,
 }
 
-/// Calculates the delays of requeues from a [`Limit`], with an optional maximum and jitter.
+/// Calculates the delays of retries from a [`Limit`], with an optional maximum and jitter.
 ///
 /// A limiter belongs to one queue and is moved into it, so two queues cannot change each other's state
-/// (virtual-kubelet#953). The limiter stores nothing about items: the queue counts each item's requeues and passes the
-/// count to [`when`](Self::when).
+/// (virtual-kubelet#953). The limiter stores nothing about items: the queue keeps the retry count of each.
 ///
-/// The default returns the longer of two delays: an exponential back-off per item (5 ms × 2ⁿ, up to 1000 s), and the
-/// wait for the flow's bucket of 100 tokens, which refills at 10 per second. [`client_go`](Self::client_go) has one such
+/// With the default, a retry first waits for the back-off of its item (5 ms × 2ⁿ, up to 1000 s). Then it waits for a
+/// token from its flow's bucket of 100, which refills at 10 per second. [`client_go`](Self::client_go) has one such
 /// bucket for all flows.
 #[derive(Clone, Debug)]
 pub struct RateLimiter {
@@ -161,7 +160,8 @@ impl RateLimiter {
         self
     }
 
-    /// Caps the delay that the [`Limit`] returns. Jitter is added after the cap.
+    /// Caps the delay that the [`Limit`] returns, including the wait for a token, so retries can exceed the rate. Jitter
+    /// is added after the cap.
     #[must_use]
     pub fn with_max_delay(mut self, max_delay: Duration) -> Self {
         self.max_delay = max_delay;
@@ -169,7 +169,7 @@ impl RateLimiter {
     }
 
     /// Increases an item's back-off only when its previous delay has expired. If another add cancels the delay (an
-    /// *early retry*), the back-off stays the same. By default, as in client-go, every requeue increases it: after 18
+    /// *early retry*), the back-off stays the same. By default, as in client-go, every retry increases it: after 18
     /// failures during a short outage, an item waits for 11 minutes.
     ///
     /// ```
@@ -193,7 +193,7 @@ impl RateLimiter {
         self
     }
 
-    /// Extends each delay by a random amount of up to `max_percent` (at most 100), so that items that failed together
+    /// Extends each back-off by a random amount of up to `max_percent` (at most 100), so that items that failed together
     /// are not retried together. The same seed gives the same delays.
     ///
     /// ```
@@ -214,50 +214,37 @@ impl RateLimiter {
         self
     }
 
-    /// The delay for an item that was requeued `requeues` times before. Takes a token from each [`TokenBucket`] of this
+    /// The delay for an item with the retry count `requeues`. Takes a token from each [`TokenBucket`] of this
     /// limiter.
     ///
     /// `now` is the time since any fixed start, which must be the same in all calls.
     pub fn when(&mut self, now: Duration, requeues: u32) -> Duration {
-        self.when_capped(now, requeues, Duration::MAX)
+        let token_wait = Duration::from_nanos(self.limit.take(to_nanos(now)));
+        self.finish(self.back_off(requeues).max(token_wait))
     }
 
-    /// Like [`when`](Self::when). `back_off_max` caps the delays that depend on `requeues`, but not the wait for a token.
-    pub(crate) fn when_capped(&mut self, now: Duration, requeues: u32, back_off_max: Duration) -> Duration {
-        let delay = self.limit.when(to_nanos(now), requeues, back_off_max).min(self.max_delay);
-        self.jitter.as_mut().map_or(delay, |jitter| jitter.stretch(delay))
-    }
-
-    /// The part of the delay that depends on `requeues`. Takes no token.
+    /// The part of the delay that depends on `requeues`.
     pub(crate) fn back_off(&self, requeues: u32) -> Duration {
         self.limit.back_off(requeues)
     }
 
-    /// Whether each bucket is as full as a new one.
-    pub(crate) fn is_full(&self, now: Nanos) -> bool {
-        self.limit.is_full(now)
+    /// Applies the maximum and the jitter to a delay.
+    pub(crate) fn finish(&mut self, delay: Duration) -> Duration {
+        let delay = delay.min(self.max_delay);
+        self.jitter.as_mut().map_or(delay, |jitter| jitter.stretch(delay))
     }
 
-    /// Puts back the token that a call of [`when`](Self::when) took from each bucket. Call this if the delay that
-    /// `when` returned is cancelled or not used.
-    #[doc(hidden)]
-    pub fn give_back(&mut self) {
-        self.limit.give_back();
+    /// After this time, a retry no longer waits for a token.
+    pub(crate) fn longest_wait(&mut self) -> Option<Duration> {
+        (self.max_delay < Duration::MAX).then(|| self.finish(Duration::MAX))
+    }
+
+    pub(crate) fn buckets(&self) -> Vec<TokenBucket> {
+        self.limit.buckets()
     }
 }
 
 impl Limit {
-    fn when(&mut self, now: Nanos, requeues: u32, back_off_max: Duration) -> Duration {
-        match self {
-            Self::Exponential { .. } | Self::FastSlow { .. } => self.back_off(requeues).min(back_off_max),
-            Self::TokenBucket(bucket) => Duration::from_nanos(bucket.take(now)),
-            Self::MaxOf(limits) => {
-                let delays = limits.iter_mut().map(|limit| limit.when(now, requeues, back_off_max));
-                delays.max().unwrap_or(Duration::ZERO)
-            }
-        }
-    }
-
     fn back_off(&self, requeues: u32) -> Duration {
         match self {
             Self::Exponential { base, max } => exponential(*base, *max, requeues),
@@ -270,19 +257,20 @@ impl Limit {
         }
     }
 
-    fn is_full(&self, now: Nanos) -> bool {
+    /// Takes or reserves a token of each bucket, and returns the longest wait.
+    fn take(&mut self, now: Nanos) -> Nanos {
         match self {
-            Self::Exponential { .. } | Self::FastSlow { .. } => true,
-            Self::TokenBucket(bucket) => bucket.full_at <= now,
-            Self::MaxOf(limits) => limits.iter().all(|limit| limit.is_full(now)),
+            Self::Exponential { .. } | Self::FastSlow { .. } => 0,
+            Self::TokenBucket(bucket) => bucket.take(now),
+            Self::MaxOf(limits) => limits.iter_mut().map(|limit| limit.take(now)).max().unwrap_or(0),
         }
     }
 
-    fn give_back(&mut self) {
+    fn buckets(&self) -> Vec<TokenBucket> {
         match self {
-            Self::Exponential { .. } | Self::FastSlow { .. } => {}
-            Self::TokenBucket(bucket) => bucket.give_back(),
-            Self::MaxOf(limits) => limits.iter_mut().for_each(Self::give_back),
+            Self::Exponential { .. } | Self::FastSlow { .. } => Vec::new(),
+            Self::TokenBucket(bucket) => vec![bucket.clone()],
+            Self::MaxOf(limits) => limits.iter().flat_map(Self::buckets).collect(),
         }
     }
 }
@@ -326,14 +314,19 @@ impl TokenBucket {
     }
 
     /// Takes a token, or reserves a future token if the bucket is empty. Returns how long to wait for it.
-    fn take(&mut self, now: Nanos) -> Nanos {
+    pub(crate) fn take(&mut self, now: Nanos) -> Nanos {
+        let wait = self.next_token_at().saturating_sub(now);
         self.full_at = self.full_at.max(now).saturating_add(self.interval);
-        let headroom = self.interval.saturating_mul(Nanos::from(self.burst));
-        self.full_at.saturating_sub(headroom).saturating_sub(now)
+        wait
     }
 
-    fn give_back(&mut self) {
-        self.full_at = self.full_at.saturating_sub(self.interval);
+    /// From this time on, the bucket has a token.
+    pub(crate) fn next_token_at(&self) -> Nanos {
+        self.full_at.saturating_sub(self.interval.saturating_mul(Nanos::from(self.burst - 1)))
+    }
+
+    pub(crate) fn full_at(&self) -> Nanos {
+        self.full_at
     }
 }
 
@@ -455,14 +448,6 @@ mod tests {
             tenths[usize::try_from(extra_ms / 50).unwrap()] += 1;
         }
         assert!(tenths.iter().all(|count| (900..1_100).contains(count)), "{tenths:?}");
-    }
-
-    #[test]
-    fn q2_returned_token_is_used_again() {
-        let mut limiter = RateLimiter::new(Limit::TokenBucket(TokenBucket::per_second(10, 1)));
-        assert_eq!(delays(&mut limiter, [0, 0]), [ms(0), ms(100)]);
-        limiter.give_back();
-        assert_eq!(limiter.when(START, 0), ms(100));
     }
 
     #[test]

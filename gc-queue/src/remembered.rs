@@ -1,4 +1,4 @@
-//! The requeue counts of items that have left the queue without a call of `forget`.
+//! The retry counts of items that have left the queue without a call of `forget`.
 
 use std::borrow::Borrow;
 use std::hash::Hash;
@@ -8,14 +8,14 @@ use hashbrown::HashMap;
 
 use crate::time::{Nanos, to_nanos};
 
-/// The maximum number of items outside the queue whose requeue count is stored.
+/// The maximum number of items outside the queue whose retry count is stored.
 ///
 /// Items in the queue (ready, delayed, or being processed) store their own count, so this limit never affects an item
 /// that waits for a retry. The limit bounds memory if a caller stops retrying items but never calls `forget`. With
 /// 16-byte items, the stored counts take up to about 6 MB.
 pub const MAX_REMEMBERED_ITEMS: usize = 131_072;
 
-/// The minimum time for which the requeue count of an item outside the queue is kept, unless [`MAX_REMEMBERED_ITEMS`]
+/// The minimum time for which the retry count of an item outside the queue is kept, unless [`MAX_REMEMBERED_ITEMS`]
 /// evicts it earlier. An hour is more than three times the longest delay of the default rate limiter. Counts expire
 /// lazily, when another count is stored or the metrics are read.
 pub const REQUEUE_HISTORY_AGE: Duration = Duration::from_secs(3600);
@@ -48,7 +48,7 @@ impl<T: Eq + Hash> RequeueHistory<T> {
         self.young.get(item).or_else(|| self.old.get(item)).copied()
     }
 
-    /// Removes and returns the requeue count of an item that re-enters the queue or is forgotten.
+    /// Removes and returns the retry count of an item that re-enters the queue or is forgotten.
     pub(crate) fn take<Q: Eq + Hash + ?Sized>(&mut self, item: &Q) -> Option<u32>
     where
         T: Borrow<Q>,
@@ -59,7 +59,7 @@ impl<T: Eq + Hash> RequeueHistory<T> {
         self.young.remove(item).or_else(|| self.old.remove(item))
     }
 
-    /// Stores the requeue count of an item that leaves the queue. The item must not be stored yet.
+    /// Stores the retry count of an item that leaves the queue. The item must not be stored yet.
     pub(crate) fn put(&mut self, now: Nanos, item: T, requeues: u32) {
         self.expire(now);
         if self.young.len() >= MAX_REMEMBERED_ITEMS / 2 {

@@ -25,14 +25,8 @@ impl Turns {
         self.links.is_empty()
     }
 
-    /// The flow in the ring, if there is exactly one.
-    #[inline]
-    pub(crate) fn only(&self) -> Option<u32> {
-        let link = self.links.get(self.first as usize)?;
-        (link.next == self.first).then_some(link.flow)
-    }
-
     /// The flows, beginning with the one whose turn it is.
+    #[inline]
     pub(crate) fn iter(&self) -> impl Iterator<Item = u32> {
         let mut place = self.first;
         (self.free.len()..self.links.len()).map(move |_| {
@@ -131,7 +125,6 @@ mod tests {
                     }
                 }
                 let flows: Vec<u32> = list.iter().map(|(flow, _)| *flow).collect();
-                prop_assert_eq!(turns.only(), if flows.len() == 1 { Some(flows[0]) } else { None });
                 prop_assert_eq!(turns.iter().collect::<Vec<u32>>(), flows);
                 prop_assert!(turns.links.len() <= 6);
             }

@@ -1,21 +1,25 @@
 //! [`WorkQueue`], the single-threaded core of the queue. It reads no clock: the caller passes the current time.
 
+mod shutdown;
+
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hash};
+use std::ops::Range;
 use std::time::Duration;
 
-use hashbrown::{DefaultHashBuilder, HashTable, hash_table};
+use hashbrown::{DefaultHashBuilder, HashMap, HashTable, hash_table};
 
 use crate::add_options::{AddOptions, Delay};
 use crate::custom_limiter::{CustomLimiter, Retry};
+use crate::delays::{Delays, Due};
 use crate::flows::{self, Flows};
+use crate::in_progress::{InProgress, Processing, Ticket};
 use crate::metrics::Snapshot;
 use crate::priorities;
 use crate::rate_limiter::RateLimiter;
 use crate::remembered::RequeueHistory;
 use crate::time::{Nanos, to_nanos, to_seconds};
-use crate::timers::Timers;
 
 /// The work queue as a pure state machine: no lock, no thread, no clock.
 ///
@@ -52,9 +56,9 @@ use crate::timers::Timers;
 /// # Limits
 ///
 /// The queue has no configurable capacity, because a refused item would be lost. It ignores new items only if it
-/// already holds 2³² − 1. The number of requeue counts for items outside the queue is limited: see
+/// already holds 2³² − 1. The number of retry counts for items outside the queue is limited: see
 /// [`MAX_REMEMBERED_ITEMS`](crate::MAX_REMEMBERED_ITEMS). After a burst, memory is freed when most of the items have
-/// left the queue and none is being processed.
+/// left the queue.
 #[derive(Debug)]
 pub struct WorkQueue<T> {
     /// Finds an item's entry by its hash. There is one table for all states, so an operation hashes its item once.
@@ -63,10 +67,10 @@ pub struct WorkQueue<T> {
     entries: Vec<Entry<T>>,
     free: Vec<u32>,
     ready: Flows,
-    waiting: Timers,
+    waiting: Delays,
+    rate_limiter: RateLimiter,
     custom_limiter: Option<CustomLimiter<T>>,
-    /// The items that are being processed, in no particular order. `Entry::processing_at` is an index into this vector.
-    processing: Vec<Processing>,
+    processing: InProgress,
     pending_again: usize,
     remembered: RequeueHistory<T>,
     /// The totals and the histograms. The other metrics are calculated when they are read.
@@ -74,7 +78,9 @@ pub struct WorkQueue<T> {
     timing: bool,
     shutting_down: bool,
     /// The part of `counters.dropped_total` that is not caused by the shutdown.
-    dropped_by_retain: u64,
+    removed_total: u64,
+    /// The items that the shutdown has dropped, each with a number that gives their order.
+    dropped: HashMap<T, u64>,
     now: Nanos,
 }
 
@@ -97,8 +103,8 @@ struct Entry<T> {
     hash: Hash32,
     /// When the item was added or became due. The time spent waiting for a worker is measured from here.
     added_at: Nanos,
-    /// The index in `processing`, or [`NOT_PROCESSING`].
-    processing_at: u32,
+    /// The ticket of the item's processing, or [`NOT_PROCESSING`].
+    ticket: Ticket,
     flow: u32,
     /// The number of rate-limited adds since the item was last forgotten. It saturates at 16 bits, which keeps the
     /// entry small.
@@ -108,16 +114,13 @@ struct Entry<T> {
     elapsed_delays: u16,
     /// Set if the item is ready, or if it was added again while being processed ("pending again").
     pending: bool,
-    /// Set while the item waits for a rate-limited delay. The item has then taken a token from the rate limiter's
-    /// bucket, and the token is given back if the delay is cancelled.
-    holds_token: bool,
     /// Set if the item's last back-off was shortened by a cap. Its end then does not count in `elapsed_delays`.
     is_capped: bool,
 }
 
 impl<T> Entry<T> {
     fn is_processing(&self) -> bool {
-        self.processing_at != NOT_PROCESSING
+        self.ticket != NOT_PROCESSING
     }
 
     fn forget(&mut self) {
@@ -125,21 +128,10 @@ impl<T> Entry<T> {
     }
 }
 
-/// An item that a worker holds. These fields are not in [`Entry`], because few items need them.
-#[derive(Debug)]
-struct Processing {
-    slot: u32,
-    started_at: Nanos,
-    /// The priority with which the item was handed out.
-    priority: i32,
-    /// Whether `forget` was called for the item during this processing.
-    is_forgotten: bool,
-}
-
 /// An item that was handed out.
 pub(crate) struct Started<T> {
     pub(crate) item: T,
-    pub(crate) slot: u32,
+    pub(crate) ticket: Ticket,
     pub(crate) priority: i32,
 }
 
@@ -151,11 +143,9 @@ pub(crate) enum LastStep {
     AddAfter(Duration),
     ForgetAndAddAfter(Duration),
     AddRateLimited,
-    /// The worker has not said how the processing ended. Like `AddRateLimited`, unless it has called `forget`.
-    RetryUnlessForgotten,
     /// Rate-limited, with the maximum of the back-off.
     AddCapped(Duration),
-    /// Counts a requeue, and adds the item after this delay instead of that of the rate limiter.
+    /// Increases the retry count, and adds the item after this delay instead of that of the rate limiter.
     CountAndAddAfter(Duration),
 }
 
@@ -165,7 +155,7 @@ impl LastStep {
     }
 }
 
-const NOT_PROCESSING: u32 = u32::MAX;
+const NOT_PROCESSING: Ticket = Ticket::MAX;
 
 /// The queue shrinks only if its capacity exceeds this many entries. A healthy queue is often empty, and repeated
 /// reallocation would cost more than it saves.
@@ -185,18 +175,28 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             hasher: DefaultHashBuilder::default(),
             entries: Vec::new(),
             free: Vec::new(),
-            ready: Flows::new(rate_limiter),
-            waiting: Timers::default(),
+            ready: Flows::default(),
+            waiting: Delays::new(&rate_limiter),
+            rate_limiter,
             custom_limiter: None,
-            processing: Vec::new(),
+            processing: InProgress::default(),
             pending_again: 0,
             remembered: RequeueHistory::default(),
             counters: Snapshot::default(),
             timing: true,
             shutting_down: false,
-            dropped_by_retain: 0,
+            removed_total: 0,
+            dropped: HashMap::new(),
             now: 0,
         }
+    }
+
+    /// Limits the items of one flow that are processed at once. See
+    /// [`Config::max_workers_per_flow`](crate::Config::max_workers_per_flow).
+    #[must_use]
+    pub fn with_max_workers_per_flow(mut self, workers: usize) -> Self {
+        self.ready.workers_max = u32::try_from(workers).unwrap_or(u32::MAX).max(1);
+        self
     }
 
     /// Turns off the measurement of waiting and processing times. The histograms and the gauges that measure time stay
@@ -218,8 +218,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     /// Adds an item, to be processed as soon as possible. It is handed out once, no matter how often it was added.
     ///
-    /// If the item was delayed, the delay is cancelled, and its rate-limit token is given back. If the item is being
-    /// processed, it becomes ready when it is done. The call is ignored if the queue is shutting down.
+    /// If the item was delayed, the delay is cancelled. If the item is being processed, it becomes ready when it is
+    /// done. The call is ignored if the queue is shutting down.
     ///
     /// Returns whether this call has made the item ready.
     pub fn add(&mut self, now: Duration, item: T) -> bool {
@@ -227,7 +227,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     }
 
     /// Like [`add`](Self::add), for an item of a flow, for example of one tenant. [Flows](crate#flows) take turns, and
-    /// each has its own rate limiter.
+    /// each has its own token bucket.
     ///
     /// Any number identifies a flow. Methods without a `flow` parameter add to flow 0. An item that is already in
     /// another flow moves to the end of `flow`, unless `flow` is 0. If the item was ready, the last item of its old
@@ -265,13 +265,11 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         self.add_with(now, item, AddOptions { delay: Delay::For(delay), ..AddOptions::default() })
     }
 
-    /// Adds the item after the delay that the rate limiter returns. This is for retries of a failed item, not for
-    /// events about an item (kubernetes#75577). Use [`add`](Self::add) for those.
+    /// Adds the item after its back-off, when the rate limiter has a token for it. This is for retries of a failed item,
+    /// not for events about an item (kubernetes#75577). Use [`add`](Self::add) for those.
     ///
-    /// As in client-go, every call counts as a requeue until the item is forgotten. Unlike in client-go, a call that
-    /// leaves the item's due time unchanged takes no token from the rate limiter's bucket (controller-runtime#1594).
-    /// This is the case if the item is ready, will be ready when its worker is done, or already has an earlier due
-    /// time.
+    /// As in client-go, every call increases the retry count. Unlike in client-go, a call takes no token if the item
+    /// becomes ready for another reason first (controller-runtime#1594).
     ///
     /// Returns whether this call has made the item ready.
     pub fn add_rate_limited(&mut self, now: Duration, item: T) -> bool {
@@ -287,7 +285,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let hash = Hash32::of(&self.hasher, &item);
         let Some(slot) = self.admit(now, item, hash, flows::DEFAULT) else { return false };
         self.keep_priority(slot);
-        self.reschedule_slot(slot, delay)
+        self.waiting.cancel(slot);
+        self.delay_slot(slot, delay)
     }
 
     /// Returns the first ready item of the [flow](crate#flows) whose turn it is, in the highest priority. The item is
@@ -306,29 +305,25 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     where
         T: Borrow<Q>,
     {
-        let slot = self.find(item).filter(|&slot| self.entries[slot as usize].is_processing());
-        let Some(slot) = slot else { return false };
-        self.done_slot(now, slot, LastStep::Nothing, priorities::DEFAULT);
+        let entry = self.find(item).map(|slot| &self.entries[slot as usize]);
+        let Some(entry) = entry.filter(|entry| entry.is_processing()) else { return false };
+        self.finish(now, entry.ticket, LastStep::Nothing, priorities::DEFAULT);
         true
     }
 
-    /// Resets the item's requeue count, after a success or when the caller gives up.
+    /// Resets the item's retry count, after a success or when the caller gives up.
     pub fn forget<Q: Eq + Hash + ?Sized>(&mut self, item: &Q)
     where
         T: Borrow<Q>,
     {
         if let Some(slot) = self.find(item) {
-            let entry = &mut self.entries[slot as usize];
-            entry.forget();
-            if entry.is_processing() {
-                self.processing[entry.processing_at as usize].is_forgotten = true;
-            }
+            self.entries[slot as usize].forget();
         } else {
             self.remembered.take(item);
         }
     }
 
-    /// Number of times that the item was added with a rate limit since it was last forgotten.
+    /// The retry count: how often the item was added with a rate limit since it was last forgotten.
     ///
     /// As in a `HashMap`, `item` can be a borrowed form of the item type:
     ///
@@ -350,20 +345,27 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
-    /// Drops the items for which `keep` returns false, except those that are being processed. Use it for items that
-    /// have become obsolete.
+    /// Drops an item that is ready or delayed, with its retry count. Use it for an item that has become obsolete.
+    ///
+    /// Returns false, and does nothing, if the item is not in the queue or is being processed.
+    pub fn remove<Q: Eq + Hash + ?Sized>(&mut self, item: &Q) -> bool
+    where
+        T: Borrow<Q>,
+    {
+        let slot = self.find(item).filter(|&slot| !self.entries[slot as usize].is_processing());
+        let Some(slot) = slot else { return false };
+        self.remove_slot(slot);
+        self.shrink();
+        true
+    }
+
+    /// [Removes](Self::remove) the items for which `keep` returns false, except those that are being processed.
     pub fn retain(&mut self, mut keep: impl FnMut(&T) -> bool) {
-        let is_dropped =
-            |entry: &Entry<T>| !entry.is_processing() && entry.item.as_ref().is_some_and(|item| !keep(item));
-        let dropped: Vec<bool> = self.entries.iter().map(is_dropped).collect();
-        self.ready.rebuild(|slot| (!dropped[slot as usize]).then_some(slot));
-        for slot in (0..index(dropped.len())).filter(|&slot| dropped[slot as usize]) {
-            self.release_token(slot);
-            self.waiting.remove(slot);
-            self.entries[slot as usize].requeues = 0;
-            self.release(slot);
-            self.counters.dropped_total += 1;
-            self.dropped_by_retain += 1;
+        for slot in self.slots() {
+            let entry = &self.entries[slot as usize];
+            if !entry.is_processing() && entry.item.as_ref().is_some_and(|item| !keep(item)) {
+                self.remove_slot(slot);
+            }
         }
         self.shrink();
     }
@@ -410,55 +412,26 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     #[inline]
     pub fn advance_to(&mut self, now: Duration) {
         self.now = self.now.max(to_nanos(now));
-        if self.waiting.len() > 0 {
+        if !self.waiting.is_idle() {
             self.make_due_items_pending();
         }
     }
 
     fn make_due_items_pending(&mut self) {
-        while let Some((slot, at)) = self.waiting.pop_due(self.now) {
+        while let Some(Due { slot, at, has_backed_off }) = self.waiting.pop_due(self.now) {
             let entry = &mut self.entries[slot as usize];
-            if std::mem::take(&mut entry.holds_token) && !entry.is_capped {
+            if has_backed_off && !entry.is_capped {
                 entry.elapsed_delays = entry.elapsed_delays.saturating_add(1);
             }
             self.make_pending(slot, at);
         }
     }
 
-    /// Returns when [`get`](Self::get) will next return an item: `now` if an item is ready, otherwise the earliest due
-    /// time. Returns `None` if no item is ready or delayed. The caller needs only one timer, set to this time.
+    /// Returns when [`get`](Self::get) will next return an item: `now` if it would now, otherwise the earliest due
+    /// time. Returns `None` if it would not and no item is delayed. The caller needs only one timer, set to this time.
     pub fn next_ready(&mut self, now: Duration) -> Option<Duration> {
         self.advance_to(now);
-        if self.ready.is_empty() { self.next_waiting() } else { Some(self.now()) }
-    }
-
-    /// Stops the queue. Ready items are still handed out, and so are items that were added again without a delay while
-    /// being processed. Delayed items and later adds are dropped, and counted in [`Snapshot::dropped_total`].
-    ///
-    /// To drain the queue, continue with `get` and `done` until [`is_drained`](Self::is_drained) returns true.
-    pub fn shut_down(&mut self) {
-        self.shutting_down = true;
-        for slot in self.waiting.drain() {
-            let entry = &mut self.entries[slot as usize];
-            entry.holds_token = false;
-            self.counters.dropped_total += 1;
-            if !entry.is_processing() {
-                // The item will not be retried, so its requeue count is not needed.
-                entry.requeues = 0;
-                self.ready.set_priority(slot, priorities::DEFAULT);
-                self.release(slot);
-            }
-        }
-    }
-
-    /// Whether [`shut_down`](Self::shut_down) was called.
-    pub fn is_shutting_down(&self) -> bool {
-        self.shutting_down
-    }
-
-    /// Whether the queue was shut down and no item is ready or being processed.
-    pub fn is_drained(&self) -> bool {
-        self.shutting_down && !self.is_busy()
+        if self.can_start() { Some(self.now()) } else { self.next_waiting() }
     }
 
     /// The metrics at the time `now`.
@@ -482,7 +455,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     }
 }
 
-/// Operations on hashes and slots, for [`Queue`](crate::Queue). An item keeps its slot while it is being processed.
+/// Operations on hashes, slots and tickets. [`Queue`](crate::Queue) uses some of them.
 impl<T: Eq + Hash + Clone> WorkQueue<T> {
     pub(crate) fn hasher(&self) -> DefaultHashBuilder {
         self.hasher.clone()
@@ -511,16 +484,12 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
 
     /// Whether an item is ready or being processed.
     pub(crate) fn is_busy(&self) -> bool {
-        !self.ready.is_empty() || !self.processing.is_empty()
+        !self.ready.is_empty() || self.processing.len() > 0
     }
 
-    /// Whether no item will be handed out any more.
-    pub(crate) fn is_exhausted(&self) -> bool {
-        self.shutting_down && self.ready.is_empty() && self.pending_again == 0
-    }
-
-    pub(crate) fn dropped_by_shutdown(&self) -> u64 {
-        self.counters.dropped_total - self.dropped_by_retain
+    /// Whether an item is ready whose flow may have another worker.
+    pub(crate) fn can_start(&self) -> bool {
+        self.ready.next().is_some()
     }
 
     /// The earliest due time of a delayed item.
@@ -538,23 +507,19 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let item = entry.item.clone()?;
         self.ready.start(turn);
         entry.pending = false;
-        entry.processing_at = index(self.processing.len());
+        entry.ticket =
+            self.processing.insert(Processing { slot, started_at: self.now, priority: turn.priority });
         if self.timing {
             self.counters.queue_duration_seconds.add(self.now - entry.added_at, 1);
         }
-        self.processing.push(Processing {
-            slot,
-            started_at: self.now,
-            priority: turn.priority,
-            is_forgotten: false,
-        });
-        Some(Started { item, slot, priority: turn.priority })
+        Some(Started { item, ticket: entry.ticket, priority: turn.priority })
     }
 
-    /// Carries out `last_step`, and marks the item in this slot as done. The item must have been handed out. `priority`
-    /// applies if `last_step` adds the item again.
-    pub(crate) fn done_slot(&mut self, now: Duration, slot: u32, last_step: LastStep, priority: i32) {
+    /// Carries out `last_step`, and ends the processing that has this ticket. `priority` applies if `last_step` adds
+    /// the item again.
+    pub(crate) fn finish(&mut self, now: Duration, ticket: Ticket, last_step: LastStep, priority: i32) {
         self.advance_to(now);
+        let Processing { slot, started_at, .. } = self.processing.get(ticket);
         if matches!(last_step, LastStep::Forget | LastStep::ForgetAndAddAfter(_)) {
             self.entries[slot as usize].forget();
         }
@@ -562,32 +527,28 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             self.add_again(slot, last_step, priority);
         }
         let entry = &mut self.entries[slot as usize];
-        let place = std::mem::replace(&mut entry.processing_at, NOT_PROCESSING);
+        entry.ticket = NOT_PROCESSING;
         let (pending, flow) = (entry.pending, entry.flow);
         self.ready.finish(flow);
-        let Processing { started_at, .. } = self.processing.swap_remove(place as usize);
-        if let Some(moved) = self.processing.get(place as usize) {
-            self.entries[moved.slot as usize].processing_at = place;
-        }
+        self.processing.remove(ticket);
         if self.timing {
             self.counters.work_duration_seconds.add(self.now - started_at, 1);
         }
         if pending {
             self.pending_again -= 1;
             self.ready.push(flow, slot);
-        } else if self.waiting.deadline(slot).is_none() {
+        } else if !self.waiting.contains(slot) {
             self.release(slot);
             self.shrink();
         }
     }
 
     fn add_again(&mut self, slot: u32, last_step: LastStep, priority: i32) {
-        let processing = &self.processing[self.entries[slot as usize].processing_at as usize];
-        if matches!(last_step, LastStep::RetryUnlessForgotten) && processing.is_forgotten {
-            return;
-        }
         if self.shutting_down {
-            return self.refuse(Some(slot));
+            if let Some(item) = self.entries[slot as usize].item.clone() {
+                self.refuse(item, Some(slot));
+            }
+            return;
         }
         self.request_priority(slot, priority);
         match last_step {
@@ -595,9 +556,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             LastStep::AddAfter(delay) | LastStep::ForgetAndAddAfter(delay) => {
                 _ = self.delay_slot(slot, delay);
             }
-            LastStep::AddRateLimited | LastStep::RetryUnlessForgotten => {
-                _ = self.rate_limit_slot(slot, Duration::MAX);
-            }
+            LastStep::AddRateLimited => _ = self.rate_limit_slot(slot, Duration::MAX),
             LastStep::AddCapped(back_off_max) => _ = self.rate_limit_slot(slot, back_off_max),
             LastStep::CountAndAddAfter(delay) => {
                 let entry = &mut self.entries[slot as usize];
@@ -607,17 +566,19 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
-    /// Counts an add during the shutdown as dropped, unless its item is going to be handed out anyway.
-    #[cold]
-    fn refuse(&mut self, slot: Option<u32>) {
-        if !slot.is_some_and(|slot| self.entries[slot as usize].pending) {
-            self.counters.dropped_total += 1;
-        }
+    fn remove_slot(&mut self, slot: u32) {
+        self.cancel_add(slot);
+        self.counters.dropped_total += 1;
+        self.removed_total += 1;
+    }
+
+    fn slots(&self) -> Range<u32> {
+        0..index(self.entries.len())
     }
 
     /// Whether the item is pending or delayed.
     fn is_added(&self, slot: u32) -> bool {
-        self.entries[slot as usize].pending || self.waiting.deadline(slot).is_some()
+        self.entries[slot as usize].pending || self.waiting.contains(slot)
     }
 
     /// For an add that names no priority. Only an item that is being processed does not have its priority any more.
@@ -625,7 +586,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     fn keep_priority(&mut self, slot: u32) {
         let entry = &self.entries[slot as usize];
         if entry.is_processing() && !self.is_added(slot) {
-            self.ready.set_priority(slot, self.processing[entry.processing_at as usize].priority);
+            self.ready.set_priority(slot, self.processing.get(entry.ticket).priority);
         }
     }
 
@@ -653,53 +614,35 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     fn rate_limit_slot(&mut self, slot: u32, back_off_max: Duration) -> bool {
         self.counters.retries_total += 1;
         let entry = &mut self.entries[slot as usize];
-        let (requeues, elapsed_delays, flow) = (entry.requeues, entry.elapsed_delays, entry.flow);
+        let requeues = entry.requeues;
         entry.requeues = requeues.saturating_add(1);
         if entry.pending {
             return false;
         }
-        // If the item holds a token from an earlier rate-limited add, give that token back first. Otherwise the item
-        // would use up two tokens, and could get a longer delay.
-        let held_token = self.release_token(slot);
-        let rate_limiter = self.ready.rate_limiter(flow);
-        let counted = if rate_limiter.ignores_early_retries { elapsed_delays } else { requeues };
-        let now = Duration::from_nanos(self.now);
-        let mut delay = rate_limiter.when_capped(now, u32::from(counted), back_off_max);
-        self.entries[slot as usize].is_capped = back_off_max < rate_limiter.back_off(u32::from(counted));
+        let flow = self.ready.key(entry.flow);
+        let counted = if self.rate_limiter.ignores_early_retries { entry.elapsed_delays } else { requeues };
+        let back_off = self.rate_limiter.back_off(counted.into());
+        let mut delay = self.rate_limiter.finish(back_off.min(back_off_max));
         if let Some(limiter) = &mut self.custom_limiter
-            && let Some(item) = &self.entries[slot as usize].item
+            && let Some(item) = &entry.item
         {
-            let flow = self.ready.key(flow);
+            let now = Duration::from_nanos(self.now);
             delay =
                 limiter.when(Retry { item, flow, requeues: requeues.into(), now, suggested_delay: delay });
         }
-        if delay.is_zero() {
-            self.entries[slot as usize].elapsed_delays = elapsed_delays.saturating_add(1);
-            return self.make_pending(slot, self.now);
+        if self.waiting.set_retry(slot, flow, self.now.saturating_add(to_nanos(delay))) {
+            entry.is_capped = back_off_max < back_off;
         }
-        let at = self.now.saturating_add(to_nanos(delay));
-        let earlier = self.waiting.deadline(slot).is_some_and(|deadline| deadline <= at);
-        if earlier && !held_token {
-            self.ready.rate_limiter(flow).give_back();
-            return false;
+        if let Some(longest_wait) = self.rate_limiter.longest_wait() {
+            self.waiting.set_timer(slot, self.now.saturating_add(to_nanos(longest_wait.max(delay))));
         }
-        if !earlier {
-            self.waiting.set(slot, at);
-        }
-        self.entries[slot as usize].holds_token = true;
-        false
+        // Without a back-off, the item is due at once if there is a token.
+        self.make_due_items_pending();
+        let entry = &self.entries[slot as usize];
+        entry.pending && !entry.is_processing()
     }
 
     fn delay_slot(&mut self, slot: u32, delay: Duration) -> bool {
-        let at = self.now.saturating_add(to_nanos(delay));
-        if self.waiting.deadline(slot).is_some_and(|deadline| deadline <= at) {
-            self.counters.retries_total += 1;
-            return false;
-        }
-        self.reschedule_slot(slot, delay)
-    }
-
-    fn reschedule_slot(&mut self, slot: u32, delay: Duration) -> bool {
         self.counters.retries_total += 1;
         if self.entries[slot as usize].pending {
             return false;
@@ -707,8 +650,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if delay.is_zero() {
             return self.make_pending(slot, self.now);
         }
-        self.release_token(slot);
-        self.waiting.set(slot, self.now.saturating_add(to_nanos(delay)));
+        self.waiting.set_timer(slot, self.now.saturating_add(to_nanos(delay)));
         false
     }
 
@@ -716,7 +658,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// pending or delayed. Returns `None` if the queue is shutting down or has no slots left.
     fn admit(&mut self, now: Duration, item: T, hash: Hash32, flow: u64) -> Option<u32> {
         if self.shutting_down {
-            self.refuse(self.find_hashed(&item, hash));
+            let slot = self.find_hashed(&item, hash);
+            self.refuse(item, slot);
             return None;
         }
         self.advance_to(now);
@@ -749,9 +692,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             item: Some(item),
             hash,
             added_at: 0,
-            processing_at: NOT_PROCESSING,
+            ticket: NOT_PROCESSING,
             pending: false,
-            holds_token: false,
             is_capped: false,
         };
         match self.entries.get_mut(slot as usize) {
@@ -766,9 +708,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         if self.ready.stays(from, key) {
             return;
         }
-        if !self.ready.shares_rate_limiter() {
-            self.release_token(slot);
-        }
+        self.waiting.move_to_flow(slot, key, self.now);
         let to = self.ready.join(key);
         let entry = &mut self.entries[slot as usize];
         entry.flow = to;
@@ -778,14 +718,20 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             self.ready.swap_remove(from, slot);
             self.ready.push(to, slot);
         }
-        self.ready.leave(self.now, from);
+        self.leave_flow(from);
+    }
+
+    #[inline]
+    fn leave_flow(&mut self, flow: u32) {
+        if let Some(key) = self.ready.leave(flow) {
+            self.waiting.end_flow(key);
+        }
     }
 
     /// Makes the entry ready. If it is being processed, marks it to be requeued when it is done. Returns whether it has
     /// become ready.
     fn make_pending(&mut self, slot: u32, at: Nanos) -> bool {
-        self.release_token(slot);
-        self.waiting.remove(slot);
+        self.waiting.cancel(slot);
         let entry = &mut self.entries[slot as usize];
         if entry.pending {
             return false;
@@ -801,16 +747,6 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         true
     }
 
-    /// Gives the item's rate-limit token back to its flow's limiter. Returns whether the item held a token.
-    fn release_token(&mut self, slot: u32) -> bool {
-        let entry = &mut self.entries[slot as usize];
-        let held = std::mem::take(&mut entry.holds_token);
-        if held {
-            self.ready.rate_limiter(entry.flow).give_back();
-        }
-        held
-    }
-
     /// Frees an entry that is neither pending nor delayed nor being processed.
     fn release(&mut self, slot: u32) {
         let entry = &mut self.entries[slot as usize];
@@ -819,19 +755,22 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
             occupied.remove();
         }
         self.free.push(slot);
-        self.ready.leave(self.now, flow);
+        self.leave_flow(flow);
         if let Some(item) = item.filter(|_| requeues > 0) {
             self.remembered.put(self.now, item, u32::from(requeues));
         }
     }
 
-    /// Compacts the entries when less than a quarter of them is in use. Workers refer to their items by slot, so this
-    /// must not happen while an item is being processed.
+    /// Frees memory when less than a quarter of the entries is in use.
+    #[inline]
     fn shrink(&mut self) {
-        let is_sparse = self.entries.capacity() > ENTRIES_KEPT && self.table.len() < self.entries.len() / 4;
-        if !is_sparse || !self.processing.is_empty() {
-            return;
+        if self.entries.capacity() > ENTRIES_KEPT && self.table.len() < self.entries.len() / 4 {
+            self.compact();
         }
+    }
+
+    #[cold]
+    fn compact(&mut self) {
         let mut new_slots = vec![u32::MAX; self.entries.len()];
         let mut entries = Vec::with_capacity(self.table.len());
         self.table = HashTable::with_capacity(self.table.len());
@@ -843,9 +782,13 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
                 entries.push(entry);
             }
         }
-        self.ready.rebuild(|slot| Some(new_slots[slot as usize]));
-        self.waiting.renumber(&new_slots, entries.len());
-        (self.entries, self.free, self.processing) = (entries, Vec::new(), Vec::new());
+        let new_flows = self.ready.renumber(&new_slots);
+        for entry in &mut entries {
+            entry.flow = new_flows[entry.flow as usize];
+        }
+        self.waiting.renumber(&new_slots);
+        self.processing.renumber(&new_slots);
+        (self.entries, self.free) = (entries, Vec::new());
     }
 
     fn find<Q: Eq + Hash + ?Sized>(&self, item: &Q) -> Option<u32>
@@ -879,8 +822,7 @@ impl Hash32 {
     }
 }
 
-/// Converts an index into `processing` or `entries` to `u32`. It always fits, because `admit` limits the number of
-/// slots.
+/// Converts an index into `entries` to `u32`. It always fits, because `admit` limits the number of slots.
 #[expect(clippy::cast_possible_truncation, reason = "see above")]
 fn index(len: usize) -> u32 {
     len as u32

@@ -113,7 +113,7 @@ fn q1_rate_limited_adds_are_counted_until_forgotten() {
     "#]]);
 }
 
-/// `TestGarbageCollection`: the queue keeps no copy of an item that is done, or that the shutdown has dropped.
+/// `TestGarbageCollection`: the queue keeps no copy of an item that is done, or that the shutdown has returned.
 #[test]
 fn q1_finished_items_are_dropped() {
     let item = Rc::new("hello");
@@ -125,7 +125,7 @@ fn q1_finished_items_are_dropped() {
     assert_eq!(Rc::strong_count(&item), 1);
 
     queue.add_after(Duration::ZERO, Rc::clone(&item), Duration::MAX);
-    queue.shut_down();
+    drop(queue.shut_down_now());
     assert_eq!(Rc::strong_count(&item), 1);
 }
 

@@ -36,13 +36,14 @@ fn q2_client_go_has_one_bucket_for_flows() {
         for item in 0..1_000 {
             queue.add_with(item, retry_in(item));
         }
-        queue.advance(Duration::from_secs(1));
+        // The burst begins when the back-off has ended.
+        queue.advance(Duration::from_millis(5 + 1_000));
         assert_eq!(queue.len(), allowed);
     }
 }
 
 #[test]
-fn q2_cancelled_retries_return_their_shared_tokens() {
+fn q2_cancelled_retries_take_no_shared_tokens() {
     let queue = manual(RateLimiter::client_go());
     for _ in 0..3_000 {
         queue.add_to_flow(1, 1);

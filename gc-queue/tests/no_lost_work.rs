@@ -20,6 +20,7 @@ const DELAY: Duration = Duration::from_millis(7);
 enum Step {
     Add(u8, AddOptions),
     Retain(u8),
+    Forget(u8),
     /// The worker begins to wait for an item, or is polled if it was woken.
     Run(usize),
     /// Drops the worker's future or guard.
@@ -32,7 +33,7 @@ enum Step {
 #[derive(Clone, Copy, Debug)]
 enum Ending {
     FinishOk,
-    ForgetAndDrop,
+    GiveUp,
     Retry,
     Requeue,
 }
@@ -45,11 +46,11 @@ fn step() -> impl Strategy<Value = Step> {
         delay,
         ..AddOptions::default()
     });
-    let ending =
-        prop::sample::select(&[Ending::FinishOk, Ending::ForgetAndDrop, Ending::Retry, Ending::Requeue]);
+    let ending = prop::sample::select(&[Ending::FinishOk, Ending::GiveUp, Ending::Retry, Ending::Requeue]);
     prop_oneof![
         10 => (0u8..3, options).prop_map(|(item, options)| Step::Add(item, options)),
         1 => (0u8..3).prop_map(Step::Retain),
+        2 => (0u8..3).prop_map(Step::Forget),
         12 => (0..WORKERS).prop_map(Step::Run),
         4 => (0..WORKERS).prop_map(Step::Cancel),
         6 => (0..WORKERS, ending).prop_map(|(worker, ending)| Step::End(worker, ending)),
@@ -98,6 +99,7 @@ impl World<'_> {
                 self.queue.add_with(item, options);
             }
             Step::Retain(item) => self.drop_item(item),
+            Step::Forget(item) => self.queue.forget(&item),
             Step::Run(worker) => self.run(worker),
             Step::Cancel(worker) => match std::mem::take(&mut self.workers[worker]) {
                 Worker::Processing(guard) => self.request(*guard),
@@ -157,7 +159,7 @@ impl World<'_> {
         }
         match ending {
             Ending::FinishOk => guard.finish_ok(),
-            Ending::ForgetAndDrop => self.queue.forget(&*guard),
+            Ending::GiveUp => guard.give_up(),
             Ending::Retry => guard.retry(),
             Ending::Requeue => guard.requeue_after(DELAY),
         }
@@ -197,6 +199,8 @@ fn check(steps: &[Step]) {
     let dropped = queue.metrics().dropped_total - world.retained_away;
     let Some(drain) = &mut world.drain else { return assert_eq!((unprocessed, dropped), (0, 0)) };
     assert!((unprocessed..=world.requests).contains(&dropped), "{dropped} dropped, {:?} owed", world.owed);
+    let owed: BTreeSet<u8> = (0..3).filter(|item| world.owed[usize::from(*item)] > 0).collect();
+    assert!(owed.is_subset(&queue.shut_down_now().into_iter().collect()), "{owed:?} must be returned");
     assert!(world.workers.iter().all(|worker| matches!(worker, Worker::Ended)));
     assert!(matches!(drain.run(), Poll::Ready(Drain::Complete { .. })));
     assert!(matches!(queue.shut_down_with_drain(), Drain::Complete { dropped: told, .. } if told == dropped));

@@ -31,27 +31,20 @@ fn panic_in_a_spawned_thread_retries_the_item() {
 }
 
 #[test]
-fn forget_and_drop_gives_up_once() {
+fn giving_up_resets_the_back_off() {
     let queue = Queue::new(Config { clock: Clock::Manual, ..Config::default() });
+    queue.add_rate_limited("a");
     queue.add("a");
-    let guard = queue.get().unwrap();
-    queue.forget(&*guard);
-    drop(guard);
-    assert_eq!(queue.items_len(), 0);
-
-    queue.add("a");
-    queue.forget(&"a");
-    drop(queue.get());
-    assert_eq!(queue.metrics().waiting, 1, "no `forget` came during this processing");
+    queue.get().unwrap().give_up();
+    assert_eq!((queue.items_len(), queue.num_requeues(&"a")), (0, 0));
 }
 
 #[test]
-fn panic_after_forget_retries_the_item() {
+fn forget_does_not_disarm_a_guard() {
     let queue = Queue::new(Config { clock: Clock::Manual, ..Config::default() });
     queue.add("a");
-    let guard = queue.get_owned().unwrap();
-    queue.forget(&*guard);
-    let worker = thread::Builder::new().spawn(move || panic!("failed to process {guard:?}")).unwrap();
-    assert!(worker.join().is_err());
+    let guard = queue.get().unwrap();
+    queue.forget(&"a");
+    drop(guard);
     assert_eq!(queue.metrics().waiting, 1);
 }

@@ -114,7 +114,7 @@ fn controller_runtime_1594_frequent_adds_do_not_use_up_tokens() {
 /// Upstream bug: each failure of an item took a rate-limit token. If an event then added the item again without a
 /// delay, the token was wasted (see also kubernetes#112325).
 #[test]
-fn controller_runtime_1594_cancelled_delay_returns_its_token() {
+fn controller_runtime_1594_cancelled_delay_takes_no_token() {
     let script = expect![[r#"
         0ns      limited other                         r1 w0 p0 next 0ns
         0ns      add foo                               r2 w0 p0 next 0ns
@@ -138,7 +138,7 @@ fn controller_runtime_1594_cancelled_delay_returns_its_token() {
 }
 
 /// `forget` resets the back-off, so the next rate-limited add makes the waiting item due sooner. The item must then
-/// hold only one token, not one for each add.
+/// take only one token, not one for each add.
 #[test]
 fn failure_after_forget_shortens_the_delay() {
     let limiter = RateLimiter::new(Limit::MaxOf(vec![
@@ -155,7 +155,7 @@ fn failure_after_forget_shortens_the_delay() {
         100ms    limited foo                           r0 w1 p0 next 200ms
         100ms    limited bar                           r0 w2 p0 next 200ms
         200ms    +100ms                                r1 w1 p0 next 200ms
-        200ms    get                  foo              r0 w1 p1 next 1s
+        200ms    get                  foo              r0 w1 p1 next 1.1s
     "#]];
     check_with(limiter, &script);
 }

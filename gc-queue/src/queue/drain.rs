@@ -14,7 +14,7 @@ use super::{Clock, Queue, State, wait};
 /// How a drain ended. `Display` describes it for a log.
 ///
 /// `dropped` counts the work that the shutdown has discarded so far: each item that was delayed, and each later retry,
-/// requeue or add of an item that is not going to be handed out anyway.
+/// requeue or add of an item that is not going to be handed out anyway. [`Queue::shut_down_now`] returns these items.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 #[non_exhaustive]
@@ -25,7 +25,7 @@ pub enum Drain {
         /// Number of delayed items, retries and adds that were dropped.
         dropped: u64,
     },
-    /// [`Queue::shut_down`] was called during the drain and ended it.
+    /// [`Queue::shut_down`] or [`Queue::shut_down_now`] was called during the drain and ended it.
     #[non_exhaustive]
     Interrupted {
         /// Number of items that were still ready.
@@ -67,9 +67,43 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     ///
     /// Ready items are still handed out, and so are items that were added again while being processed. After those,
     /// `get` returns `None`. Delayed items, and later retries and adds, are dropped and counted in
-    /// [`Snapshot::dropped_total`](crate::Snapshot::dropped_total).
+    /// [`Snapshot::dropped_total`](crate::Snapshot::dropped_total). The queue keeps one copy of each such item, for
+    /// [`shut_down_now`](Self::shut_down_now).
     pub fn shut_down(&self) {
-        let mut state = self.lock_stopped();
+        self.interrupt_drains(self.lock_stopped());
+    }
+
+    /// Stops the queue so that it hands out nothing more, and ends a drain that is in progress. Each `get` returns
+    /// `None` from now on.
+    ///
+    /// Returns the items whose work is not done, each once and in no particular order: those that were ready, and those
+    /// that this or an earlier shutdown has dropped. They all count in
+    /// [`Snapshot::dropped_total`](crate::Snapshot::dropped_total).
+    ///
+    /// An item that a worker holds is only among them if it was added again. If the worker then retries it, the next
+    /// call returns it. So to get everything, call this once more after the workers have ended.
+    ///
+    /// ```
+    /// use gc_queue::{Drain, Queue};
+    /// use std::time::Duration;
+    ///
+    /// let queue = Queue::default();
+    /// queue.add("ready");
+    /// queue.add_after("delayed", Duration::from_secs(3_600));
+    /// assert!(matches!(queue.shut_down_with_drain_timeout(Duration::ZERO), Drain::TimedOut { .. }));
+    /// let mut remaining = queue.shut_down_now();
+    /// remaining.sort();
+    /// assert_eq!(remaining, ["delayed", "ready"]);
+    /// assert!(queue.get().is_none());
+    /// ```
+    pub fn shut_down_now(&self) -> Vec<T> {
+        let mut state = self.lock();
+        let remaining = state.queue.shut_down_now();
+        self.interrupt_drains(state);
+        remaining
+    }
+
+    fn interrupt_drains(&self, mut state: MutexGuard<'_, State<T>>) {
         state.shut_downs += 1;
         let mut tasks = Vec::new();
         state.draining_tasks.move_all_to(&mut tasks);
@@ -93,7 +127,8 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     /// [Shuts the queue down](Self::shut_down), and waits until no item is ready or being processed. The workers must
     /// go on until `get` returns `None`. The timeout always uses the system's clock.
     ///
-    /// A call of `shut_down` ends the wait. Several threads may drain at the same time, and each gets the result.
+    /// A call of `shut_down` ends the wait. Several threads may drain at the same time, and each gets the result. After
+    /// a timeout, the workers still get the ready items, unless you call [`shut_down_now`](Self::shut_down_now).
     pub fn shut_down_with_drain_timeout(&self, timeout: Duration) -> Drain {
         let shut_downs = self.begin_drain();
         self.block_until(timeout, |state, is_late| state.drain_result(shut_downs, is_late))
@@ -109,24 +144,27 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     /// For tests: waits until the workers have nothing left to do, and does not shut down. Returns false if the timeout
     /// expires first.
     ///
-    /// With the system's clock, this includes retries and other delayed items. With [`Clock::Manual`] it does not,
-    /// because they cannot become due meanwhile. So test periodic work with the manual clock.
+    /// This includes retries and other delayed items, except with [`Clock::Manual`], where they cannot become due
+    /// meanwhile. So test periodic work with the manual clock.
     ///
     /// ```
     /// use std::time::Duration;
     ///
     /// let queue = gc_queue::Queue::<&str>::default();
-    /// std::thread::scope(|scope| {
+    /// let is_idle = std::thread::scope(|scope| {
     ///     scope.spawn(|| {
     ///         while let Some(guard) = queue.get() {
     ///             if guard.num_requeues() < 2 { guard.retry() } else { guard.finish_ok() }
     ///         }
     ///     });
     ///     queue.add("flaky");
-    ///     assert!(queue.wait_until_idle(Duration::from_secs(60)));
-    ///     assert_eq!(queue.metrics().retries_total, 2);
-    ///     queue.shut_down();
+    ///     let is_idle = queue.wait_until_idle(Duration::from_secs(60));
+    ///     // The scope waits for the worker, so an assertion that failed before this would hang the test.
+    ///     queue.shut_down_now();
+    ///     is_idle
     /// });
+    /// assert!(is_idle);
+    /// assert_eq!(queue.metrics().retries_total, 2);
     /// ```
     #[must_use]
     pub fn wait_until_idle(&self, timeout: Duration) -> bool {
@@ -143,7 +181,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     /// Returns `None` if the wait must go on.
     fn idle_result(&self, state: &State<T>, is_late: bool) -> Option<bool> {
         let is_idle = match self.shared.clock {
-            Clock::System => state.queue.items_len() == 0,
+            Clock::System | Clock::Custom(_) => state.queue.items_len() == 0,
             Clock::Manual => !state.queue.is_busy(),
         };
         (is_idle || is_late).then_some(is_idle)

@@ -7,17 +7,18 @@ use std::ops::Deref;
 use std::time::Duration;
 
 use super::Queue;
+use crate::in_progress::Ticket;
 use crate::work_queue::{LastStep, Started};
 
 /// An item that is being processed. No other worker gets the item until the guard is dropped.
 ///
 /// End the processing with [`finish_ok`](Self::finish_ok), [`retry`](Self::retry) or
 /// [another method](crate#which-method-to-use). A guard that is dropped without one retries its item, as after `?`,
-/// `return`, a panic or the cancellation of a task. To give up instead, call [`Queue::forget`] and then drop the guard.
+/// `return`, a panic or the cancellation of a task.
 #[must_use = "dropping the guard retries its item"]
 pub struct Guard<'queue, T: Eq + Hash + Clone> {
     queue: Cow<'queue, Queue<T>>,
-    slot: u32,
+    ticket: Ticket,
     priority: i32,
     item: T,
     /// What to do when the guard is dropped, before the item is marked as done.
@@ -30,22 +31,28 @@ pub type OwnedGuard<T> = Guard<'static, T>;
 
 impl<'queue, T: Eq + Hash + Clone> Guard<'queue, T> {
     pub(super) fn new(queue: Cow<'queue, Queue<T>>, started: Started<T>) -> Self {
-        let Started { item, slot, priority } = started;
-        Guard { queue, slot, priority, item, last_step: LastStep::RetryUnlessForgotten }
+        let Started { item, ticket, priority } = started;
+        Guard { queue, ticket, priority, item, last_step: LastStep::AddRateLimited }
     }
 
-    /// Ends the processing after a success, and forgets earlier failures.
+    /// Ends the processing after a success, and resets the retry count.
     pub fn finish_ok(mut self) {
         self.last_step = LastStep::Forget;
     }
 
-    /// Ends the processing after a success, forgets earlier failures, and adds the item again after a delay, or at the
+    /// Ends the processing after a success, resets the retry count, and adds the item again after a delay, or at the
     /// back of its flow if the delay is zero. Use this for periodic work.
     pub fn finish_ok_and_requeue_after(mut self, delay: Duration) {
         self.last_step = LastStep::ForgetAndAddAfter(delay);
     }
 
-    /// Ends the processing without a retry, and keeps the count of failures for the next add of the item.
+    /// Ends the processing after a failure, without a retry, and resets the retry count. If the item was added again
+    /// meanwhile, it is still handed out again.
+    pub fn give_up(self) {
+        self.finish_ok();
+    }
+
+    /// Ends the processing without a retry, and keeps the retry count for the next add of the item.
     pub fn finish_without_retry(mut self) {
         self.last_step = LastStep::Nothing;
     }
@@ -76,14 +83,14 @@ impl<'queue, T: Eq + Hash + Clone> Guard<'queue, T> {
     /// }
     /// queue.advance(minute - second);
     /// assert_eq!(queue.len(), 0);
-    /// queue.advance(second);
-    /// assert_eq!(queue.len(), 61, "the others wait for a token");
+    /// queue.advance(minute);
+    /// assert_eq!(queue.len(), 60, "the others wait for a token");
     /// ```
     pub fn retry_capped(mut self, back_off_max: Duration) {
         self.last_step = LastStep::AddCapped(back_off_max);
     }
 
-    /// Ends the processing after a failure, and adds the item again after this delay. The failure counts in
+    /// Ends the processing after a failure, and adds the item again after this delay. The retry counts in
     /// [`num_requeues`](Self::num_requeues), but takes no token, so use it only if something else limits the retries.
     ///
     /// ```
@@ -104,7 +111,7 @@ impl<'queue, T: Eq + Hash + Clone> Guard<'queue, T> {
 
     /// Ends the processing, and adds the item again after a delay, or at the back of its flow if the delay is zero.
     ///
-    /// This is neither a failure nor a success: the count of failures stays, so the next [`retry`](Self::retry)
+    /// This is neither a failure nor a success: the retry count stays, so the next [`retry`](Self::retry)
     /// continues the back-off. After a success, call [`finish_ok_and_requeue_after`](Self::finish_ok_and_requeue_after).
     pub fn requeue_after(mut self, delay: Duration) {
         self.last_step = LastStep::AddAfter(delay);
@@ -121,7 +128,7 @@ impl<'queue, T: Eq + Hash + Clone> Guard<'queue, T> {
         self.priority = priority;
     }
 
-    /// Number of times that the item was added with a rate limit since it was last forgotten.
+    /// The retry count: how often the item was added with a rate limit since the count was last reset.
     pub fn num_requeues(&self) -> u32 {
         self.queue.num_requeues(&self.item)
     }
@@ -137,11 +144,7 @@ impl<T: Eq + Hash + Clone> Deref for Guard<'_, T> {
 
 impl<T: Eq + Hash + Clone> Drop for Guard<'_, T> {
     fn drop(&mut self) {
-        // A worker that panics after `forget` has not decided to give up.
-        if matches!(self.last_step, LastStep::RetryUnlessForgotten) && std::thread::panicking() {
-            self.last_step = LastStep::AddRateLimited;
-        }
-        self.queue.finish(self.slot, self.last_step, self.priority);
+        self.queue.finish(self.ticket, self.last_step, self.priority);
     }
 }
 

@@ -51,7 +51,7 @@ impl<T: Eq + Hash + Clone + 'static> Queue<T> {
             if state.queue.is_exhausted() {
                 return Poll::Ready(None);
             }
-            let due = state.queue.next_waiting().filter(|_| self.shared.clock == Clock::System);
+            let due = state.queue.next_waiting().filter(|_| self.shared.clock != Clock::Manual);
             state.tasks_wake_by = state.tasks_wake_by.max(due.unwrap_or(Duration::MAX));
             waiter.register(state, context.waker());
 

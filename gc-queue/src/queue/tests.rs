@@ -499,7 +499,7 @@ fn q1_panic_in_eq_leaves_the_queue_consistent() {
     queue.add_rate_limited(Incomparable);
     queue.advance(HOUR / 2);
     queue.try_get().unwrap().finish_without_retry();
-    // The item has left the queue, but its requeue count is still stored. `add` looks up that count, which calls `eq`
+    // The item has left the queue, but its retry count is still stored. `add` looks up that count, which calls `eq`
     // and panics.
     assert!(catch_unwind(AssertUnwindSafe(|| queue.add(Incomparable))).is_err());
     assert_eq!(queue.items_len(), 0);

@@ -1,10 +1,10 @@
 //! A model of kube-controller-manager's garbage collector: its workers, its requests, its queue and its client.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use gc_api::{Propagation, Reply};
-use gc_queue::WorkQueue;
+use gc_queue::{RateLimiter, WorkQueue};
 
 use super::{Cost, Gateway, Outage, name_prefix};
 
@@ -48,6 +48,9 @@ struct Model {
     policy: Propagation,
     gateway: Gateway,
     queue: WorkQueue<Item>,
+    /// Unlike [`WorkQueue`], client-go reserves a token at the time of the failure.
+    rate_limiter: RateLimiter,
+    failures: HashMap<Item, u32>,
     workers: [Option<Attempt>; WORKERS],
     /// The number of dependents that each owner still has.
     dependents: Vec<usize>,
@@ -64,6 +67,8 @@ pub(super) fn cost(outage: &Outage, policy: Propagation, gateway: Gateway) -> Co
         policy,
         gateway,
         queue: WorkQueue::default(),
+        rate_limiter: RateLimiter::client_go(),
+        failures: HashMap::new(),
         workers: Default::default(),
         dependents: vec![outage.dependents; outage.owners],
         events: BTreeMap::new(),
@@ -132,9 +137,11 @@ impl Model {
             return (0..count).for_each(|_| self.send(worker, call, 0));
         }
         if attempt.has_failed {
-            self.queue.add_rate_limited(self.now, attempt.item);
+            let failures = self.failures.entry(attempt.item).or_default();
+            self.queue.add_after(self.now, attempt.item, self.rate_limiter.when(self.now, *failures));
+            *failures += 1;
         } else {
-            self.queue.forget(&attempt.item);
+            self.failures.remove(&attempt.item);
         }
         self.queue.done(self.now, &attempt.item);
         self.workers[worker] = None;

@@ -45,8 +45,7 @@ impl ProtectionController {
                         log!(level, "{resource} {} stays for now: {}", wait.object, wait.reason);
                     }
                     if is_waiting {
-                        self.queue.forget(&*item);
-                        item.requeue_after(CHECK_AGAIN_AFTER);
+                        item.finish_ok_and_requeue_after(CHECK_AGAIN_AFTER);
                     } else {
                         item.finish_ok();
                     }

@@ -26,8 +26,7 @@ impl RetentionController {
         self.context.run_worker(&self.queue, |item| match self.attempt(&item) {
             Ok(None) => item.finish_ok(),
             Ok(Some(wait)) => {
-                self.queue.forget(&*item);
-                item.requeue_after(wait);
+                item.finish_ok_and_requeue_after(wait);
             }
             Err(cause) => {
                 let is_lasting = WARN_AFTER_FAILURES <= item.num_requeues();
