@@ -92,6 +92,17 @@ pub const KNOWN: &[Known] = &[
             new: "policy_of_finalizers(|it| it != gc_api::ORPHAN_FINALIZER && self.live.has_finalizer(it))",
         }],
     ),
+    // The patch that removes `foregroundDeletion` is sent although a blocking dependent has appeared while it waited.
+    core(
+        "FinalizerPatchWaits",
+        7_003_440..7_050_000,
+        &[Check::ForegroundTooEarly],
+        &[Edit::Replace {
+            file: "crates/run/gc-workers/src/delete.rs",
+            old: "attempt.removes_foreground_finalizer()",
+            new: "false",
+        }],
+    ),
     // The absent-owner cache is searched by UID only. So if one dependent looks for an owner in the wrong namespace,
     // the owner's valid dependents are deleted too (kubernetes/kubernetes#65200).
     core(
