@@ -11,7 +11,6 @@ use crate::extensible::Extensible;
 pub struct SourceId(pub u16);
 
 /// The API group of an apiVersion. It is empty for the core group.
-#[doc(hidden)]
 pub fn group_of(api_version: &str) -> &str {
     api_version.split_once('/').map_or("", |(group, _)| group)
 }
@@ -40,16 +39,6 @@ pub struct Coordinate {
 }
 
 impl Coordinate {
-    /// Whether both coordinates identify the same object. The version in `api_version` may differ.
-    #[doc(hidden)]
-    pub fn is_same_object(&self, other: &Coordinate) -> bool {
-        self.uid == other.uid
-            && self.kind == other.kind
-            && self.name == other.name
-            && self.namespace == other.namespace
-            && group_of(&self.api_version) == group_of(&other.api_version)
-    }
-
     pub(crate) fn typed_name(&self) -> TypedName<'_> {
         [&self.api_version, &self.kind, &self.name]
     }
@@ -68,24 +57,6 @@ impl fmt::Display for Coordinate {
 /// An owner reference can contain whole sentences. Without quotes, they could be mistaken for a part of the message.
 fn quoted(text: &str) -> String {
     if text.contains(char::is_whitespace) { format!("{text:?}") } else { text.to_owned() }
-}
-
-/// An owner that appears in owner references, but that no watch currently reports.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
-#[cfg_attr(feature = "serde", serde(rename_all = "camelCase"))]
-#[doc(hidden)]
-pub struct Unobserved {
-    /// The coordinate at which the graph expects the owner. Some dependents may refer to the owner by other
-    /// coordinates.
-    pub coordinate: Coordinate,
-    /// When the owner was last proved absent, or 0; see [`Graph::set_proof_time`](crate::Graph::set_proof_time).
-    pub proof_time: u32,
-    /// Whether the owner currently counts as absent. This can be false even if `proof_time` is set, for example after a
-    /// new dependent has referred to the owner.
-    pub is_absent: bool,
-    /// Whether a watch has reported the owner in the past.
-    pub was_observed: bool,
 }
 
 /// An owner reference from the `metadata.ownerReferences` of a dependent.
@@ -153,7 +124,6 @@ impl<T> OwnerReference<T> {
 
     /// Converts the four string fields, in declaration order.
     #[inline]
-    #[doc(hidden)]
     pub fn map<'a, U>(&'a self, mut convert: impl FnMut(&'a T) -> U) -> OwnerReference<U> {
         OwnerReference {
             api_version: convert(&self.api_version),
@@ -238,6 +208,13 @@ impl<'a> Observation<'a> {
         }
     }
 
+    /// A reference to this object, for the `owner_references` of a dependent. It sets neither `controller` nor
+    /// `block_owner_deletion`.
+    pub const fn as_owner(&self) -> OwnerReferenceRef<'a> {
+        let Observation { api_version, kind, name, uid, .. } = *self;
+        OwnerReference { api_version, kind, name, uid, controller: None, block_owner_deletion: None }
+    }
+
     /// The object's coordinate.
     pub fn coordinate(&self) -> Coordinate {
         Coordinate {
@@ -254,7 +231,7 @@ impl<'a> Observation<'a> {
     }
 }
 
-/// What the caller must do after a change.
+/// What a [collector](crate::collector) must do after a change. Other programs discard it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Add the object to the attempt-to-delete queue. This means "check the object", not "delete it": the effect also

@@ -3,7 +3,7 @@
 use hashbrown::HashSet;
 
 use crate::change::{
-    Coordinate, Effect, InvalidOwnerReference, Observation, OwnerReferenceRef, SourceId, Unobserved, group_of,
+    Coordinate, Effect, InvalidOwnerReference, Observation, OwnerReferenceRef, SourceId, group_of,
 };
 use crate::node::Node;
 use crate::slab::NONE;
@@ -15,14 +15,13 @@ use crate::uid::{Uid, UidRef};
 
 /// The ownership graph. The crate's documentation describes its behaviour.
 ///
-/// Cloning copies the whole graph, so it is expensive. It is meant for tests and for the snapshot at the start of a
-/// recording.
+/// Cloning copies the whole graph, so it is expensive.
 #[derive(Clone, Debug, Default)]
 pub struct Graph {
     pub(crate) store: Store,
     pub(crate) sources: Vec<Source>,
     refused: u64,
-    proof_time: u32,
+    pub(crate) proof_time: u32,
     /// Nodes that the current change has added to the attempt-to-delete queue. Each is added once per change.
     queued: HashSet<u32>,
 }
@@ -62,7 +61,9 @@ impl Graph {
         Graph::default()
     }
 
-    /// Adds or updates an object that a list or watch has reported. The effects have this order:
+    /// Adds or updates an object that a list or watch has reported.
+    ///
+    /// Only a [collector](crate::collector) needs the effects. They have this order:
     ///
     /// 1. the dependents whose owner references do not match the object; a dependent in a wrong namespace is reported
     ///    before it is queued
@@ -119,7 +120,7 @@ impl Graph {
         self.end_change();
     }
 
-    /// Records that a worker found no object at the coordinate `absent`. A virtual node stays while dependents
+    /// Records that a read found no object at the coordinate `absent`. A virtual node stays while dependents
     /// refer to it by other coordinates ([`Node::coordinates`]). The caller then chooses the next coordinate to check.
     pub fn virtual_delete(&mut self, absent: &Coordinate, effects: &mut Vec<Effect>) {
         let Some(index) = self.find_present(absent.uid.as_ref()) else {
@@ -139,27 +140,13 @@ impl Graph {
         self.end_change();
     }
 
-    /// Sets the coordinate at which a worker looks for a virtual node next, and requeues the node with rate limiting. `coordinate` is one of those that the dependents use in their owner references.
+    /// Sets the coordinate at which a collector looks for a virtual node next, and requeues the node with rate limiting.
+    /// `coordinate` is one of those that the dependents use in their owner references.
     pub fn choose_coordinate(&mut self, coordinate: &Coordinate, effects: &mut Vec<Effect>) {
         if let Some(index) = self.store.find_with(&coordinate.uid, VIRTUAL) {
             self.store.set_coordinate(index, coordinate.typed_name(), &coordinate.namespace);
             self.store.set_ambiguous(index);
             effects.push(Effect::AttemptToDeleteRateLimited(coordinate.uid.clone()));
-        }
-    }
-
-    /// Restores the state of a virtual or absent owner from a snapshot that was taken with [`Graph::unobserved`].
-    #[doc(hidden)]
-    pub fn restore_unobserved(&mut self, owner: &Unobserved) {
-        let Unobserved { coordinate, proof_time, is_absent, was_observed } = owner;
-        let Some(index) = self.store.find_with(&coordinate.uid, VIRTUAL) else { return };
-        self.choose_coordinate(coordinate, &mut Vec::new());
-        self.store.set_proof_time(index, *proof_time);
-        if *was_observed {
-            self.store.change_flags(index, NEVER_OBSERVED, 0);
-        }
-        if *is_absent {
-            self.store.change_flags(index, VIRTUAL, ABSENT);
         }
     }
 
@@ -170,13 +157,6 @@ impl Graph {
             self.remove(&[index], true, effects);
             self.end_change();
         }
-    }
-
-    /// Sets the time that is stored with each proof of absence from now on, and that [`Graph::absent_since`] returns.
-    /// The unit is up to the caller, but 0 is reserved for "no proof".
-    #[doc(hidden)]
-    pub fn set_proof_time(&mut self, proof_time: u32) {
-        self.proof_time = proof_time;
     }
 
     /// Discards the proofs of absence after the server was restored from a backup, because deleted objects may exist
@@ -462,7 +442,8 @@ impl Graph {
         let edges = self.store.references(index).map(|edge| self.store.edge(edge));
         let references: HashSet<(u32, u32)> = edges.map(|edge| (edge.owner, edge.alias())).collect();
         // A lost reference may be the one that has kept the object from being deleted.
-        self.was_listed(SourceId(self.store.node(index).source)) && before.references.is_subset(&references)
+        self.sources[usize::from(self.store.node(index).source)].was_listed
+            && before.references.is_subset(&references)
     }
 
     /// Removes the old references of a node, and queues the owners that the node no longer blocks.
@@ -677,35 +658,9 @@ struct OldReferences {
 
 /// Tracks which source reported each node, to find the objects that are missing from a new list.
 impl Graph {
-    /// The number of observed nodes that belong to this source.
-    #[doc(hidden)]
-    pub fn source_len(&self, source: SourceId) -> usize {
-        self.sources.get(usize::from(source.0)).map_or(0, |state| state.nodes as usize)
-    }
-
-    /// Whether a list of this source has ended, at least for some namespaces.
-    #[doc(hidden)]
-    pub fn was_listed(&self, source: SourceId) -> bool {
-        self.sources.get(usize::from(source.0)).is_some_and(|state| state.was_listed)
-    }
-
     /// The sources whose list has begun, but not ended.
     pub fn listing_sources(&self) -> impl Iterator<Item = SourceId> {
         (0..=u16::MAX).zip(&self.sources).filter(|(_, state)| state.listing).map(|(id, _)| SourceId(id))
-    }
-
-    /// Restores a node of [`Graph::unlisted`] from a snapshot: the list in progress has not shown the object yet.
-    #[doc(hidden)]
-    pub fn restore_unlisted(&mut self, uid: &Uid) {
-        let Some(index) = self.store.find(uid.as_ref()) else { return };
-        if self.store.is(index, VIRTUAL | ABSENT) || !self.is_seen(index) {
-            return;
-        }
-        let state = &mut self.sources[usize::from(self.store.node(index).source)];
-        if state.listing {
-            state.seen -= 1;
-            self.store.change_flags(index, PARITY, state.parity ^ PARITY);
-        }
     }
 
     /// Begins a list or relist of a source. Its objects that are not observed again before [`Graph::end_list`]
@@ -724,26 +679,15 @@ impl Graph {
         }
     }
 
-    /// The nodes that [`Graph::end_list`] would remove now.
-    #[doc(hidden)]
-    pub fn unlisted(&self, source: SourceId) -> impl Iterator<Item = Node<'_>> {
-        let state = self.sources.get(usize::from(source.0));
-        let is_any_missing = state.is_some_and(|state| state.listing && state.seen != state.nodes);
-        let nodes = if is_any_missing { self.nodes_of(source) } else { Vec::new() };
-        nodes.into_iter().filter(|&index| !self.is_seen(index)).map(|index| Node::new(&self.store, index))
-    }
-
     /// Ends the list of `source`. Every node of the source that was not observed since [`Graph::begin_list`] is treated
     /// as deleted, in a single change and in storage order. Does nothing if no list is in progress.
     pub fn end_list(&mut self, source: SourceId, effects: &mut Vec<Effect>) {
-        self.delete_unlisted(source, |_| true, effects);
+        self.remove_unlisted(source, |_| true, effects);
         self.source_mut(source).listing = false;
     }
 
-    /// Like [`Graph::end_list`], but removes nodes only in the namespaces for which `is_complete` returns true. The
-    /// list stays in progress.
-    #[doc(hidden)]
-    pub fn delete_unlisted(
+    /// Treats the nodes that the list has not shown as deleted, in the namespaces for which `is_complete` returns true.
+    pub(crate) fn remove_unlisted(
         &mut self,
         source: SourceId,
         is_complete: impl Fn(&str) -> bool,
@@ -775,12 +719,12 @@ impl Graph {
         self.end_change();
     }
 
-    fn nodes_of(&self, source: SourceId) -> Vec<u32> {
+    pub(crate) fn nodes_of(&self, source: SourceId) -> Vec<u32> {
         self.store.indexes().filter(|&index| self.is_of(index, source)).collect()
     }
 
     /// Whether an observed node was seen since the latest list of its source began.
-    fn is_seen(&self, index: u32) -> bool {
+    pub(crate) fn is_seen(&self, index: u32) -> bool {
         self.store.flags(index) & PARITY == self.sources[usize::from(self.store.node(index).source)].parity
     }
 

@@ -4,12 +4,9 @@ use std::fmt;
 
 use hashbrown::HashSet;
 
-use crate::change::{Coordinate, OwnerReference, SourceId, group_of};
+use crate::change::{Coordinate, OwnerReference, SourceId};
 use crate::slab::NONE;
-use crate::store::{
-    ABSENT, BEING_DELETED, HAS_POLICY_FINALIZER, IN_FOREGROUND_DELETION, MALFORMED, ORPHANING, Store,
-    TWO_KINDS, VIRTUAL,
-};
+use crate::store::{ABSENT, BEING_DELETED, IN_FOREGROUND_DELETION, MALFORMED, ORPHANING, Store, VIRTUAL};
 use crate::uid::Uid;
 
 /// A view of one node, borrowed from the graph.
@@ -28,16 +25,24 @@ impl PartialEq for Node<'_> {
 
 impl Eq for Node<'_> {}
 
+/// The node's [`Coordinate`], like `Pod.v1 shop/web-1 (UID)`.
+impl fmt::Display for Node<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.coordinate().fmt(f)
+    }
+}
+
 impl fmt::Debug for Node<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Node({})", self.coordinate())
+        write!(f, "Node({self})")
     }
 }
 
 /// What the graph knows about the owner in an owner reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OwnerState<'g> {
-    /// An object with this UID has been observed. Its coordinate may differ from the one in the reference.
+    /// An object with this UID has been observed. The reference may still be dangling, because it has another kind or
+    /// name, or crosses namespaces; see [`Node::dangling_references`].
     Observed(Node<'g>),
     /// The owner is known only from owner references.
     Virtual(Node<'g>),
@@ -82,8 +87,8 @@ impl<'g> Node<'g> {
         self.store.name(self.index)
     }
 
-    /// The object's apiVersion, kind, namespace, name and UID. For a virtual node, this is where a worker will look for
-    /// the object next.
+    /// The object's apiVersion, kind, namespace, name and UID. For a virtual node, this is where a collector should look
+    /// for the object next.
     pub fn coordinate(self) -> Coordinate {
         Coordinate {
             kind: self.kind().to_owned(),
@@ -121,20 +126,6 @@ impl<'g> Node<'g> {
         self.store.is(self.index, ORPHANING)
     }
 
-    /// Whether the object has the finalizer `orphan` or `foregroundDeletion` but is not being deleted. The finalizer
-    /// then decides the propagation policy of a later deletion.
-    #[doc(hidden)]
-    pub fn has_policy_finalizer(self) -> bool {
-        self.store.is(self.index, HAS_POLICY_FINALIZER)
-    }
-
-    /// Whether two watches report the object under two kinds, like an OpenShift Namespace, which is also a Project. The
-    /// node keeps the kind that was observed first, and takes its state from the latest event of either watch.
-    #[doc(hidden)]
-    pub fn has_two_kinds(self) -> bool {
-        self.store.is(self.index, TWO_KINDS)
-    }
-
     /// Whether some of the object's metadata could not be read. Such an object can still block the deletion of its
     /// owners, but must not be deleted or changed.
     pub fn is_malformed(self) -> bool {
@@ -159,7 +150,7 @@ impl<'g> Node<'g> {
         edges.map(move |edge| (store.owner_reference(edge), self.owner_state(edge)))
     }
 
-    fn owner_state(self, edge: u32) -> OwnerState<'g> {
+    pub(crate) fn owner_state(self, edge: u32) -> OwnerState<'g> {
         let store = self.store;
         let edge = store.edge(edge);
         if edge.owner == NONE {
@@ -173,43 +164,15 @@ impl<'g> Node<'g> {
         if is_in_reach && edge.matches_owner() { OwnerState::Absent } else { OwnerState::Unknown }
     }
 
-    /// Like [`Node::owner_states`], but yields only the apiVersion, kind and name of each reference. The strings are
-    /// borrowed, because an object may have 10,000 references.
-    #[doc(hidden)]
-    pub fn named_owners(self) -> impl Iterator<Item = ([&'g str; 3], OwnerState<'g>)> + 'g {
-        let store = self.store;
-        store.references(self.index).map(move |edge| (store.owner_in_reference(edge), self.owner_state(edge)))
-    }
-
     /// The owners that are in the graph, including virtual ones, in the order of the references.
+    ///
+    /// This follows only the UIDs. Kubernetes also requires the kind and the name of a reference to match, and
+    /// [`Node::dangling_references`] has those that do not.
     pub fn owners(self) -> impl Iterator<Item = Node<'g>> + 'g {
-        self.named_owners().filter_map(|(_, state)| match state {
+        self.store.references(self.index).filter_map(move |edge| match self.owner_state(edge) {
             OwnerState::Observed(owner) | OwnerState::Virtual(owner) => Some(owner),
             OwnerState::Absent | OwnerState::Unknown => None,
         })
-    }
-
-    /// Yields one item per owner reference: the owner if it is in foreground deletion and the reference blocks it,
-    /// otherwise `None`. The `None` items let the caller count and limit the references that it examines.
-    #[doc(hidden)]
-    pub fn blocked_owners(self) -> impl Iterator<Item = Option<Node<'g>>> + 'g {
-        let store = self.store;
-        store.references(self.index).map(move |edge| {
-            let edge = store.edge(edge);
-            let is_blocked =
-                edge.owner != NONE && store.blocks(edge) && store.is(edge.owner, IN_FOREGROUND_DELETION);
-            is_blocked.then(|| Node::new(self.store, edge.owner))
-        })
-    }
-
-    /// Whether an owner reference with `api_version`, `kind` and `name` resolves to this object. `namespace` is the
-    /// namespace of the dependent. Only the API group of `api_version` is compared, not the version.
-    #[doc(hidden)]
-    pub fn is_found_by(self, [api_version, kind, name]: [&str; 3], namespace: &str) -> bool {
-        self.kind() == kind
-            && self.store.has_name(self.index, name)
-            && group_of(self.api_version()) == group_of(api_version)
-            && ["", namespace].contains(&self.namespace())
     }
 
     /// Whether any owner reference points to this node.
@@ -221,32 +184,6 @@ impl<'g> Node<'g> {
     pub fn dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
         let store = self.store;
         store.dependents(self.index).map(move |edge| Node::new(store, store.edge(edge).dependent))
-    }
-
-    /// Like [`Node::dependents`], but if this object is namespaced, skips dependents in other namespaces. Their
-    /// references are invalid and must not affect its deletion. Cluster-scoped dependents are not skipped.
-    #[doc(hidden)]
-    pub fn local_dependents(self) -> impl Iterator<Item = Node<'g>> + 'g {
-        let namespace = self.namespace();
-        self.dependents().filter(move |it| namespace.is_empty() || ["", namespace].contains(&it.namespace()))
-    }
-
-    /// The number of owner references that point to this node. One dependent can have several.
-    #[doc(hidden)]
-    pub fn incoming_references_len(self) -> usize {
-        let counted = self.store.reference_counts(self.index).map(|it| it.references as usize);
-        counted.unwrap_or_else(|| self.store.references_to(self.index).count())
-    }
-
-    /// For a virtual node, the apiVersion and kind of each incoming reference that does not match the node's
-    /// coordinate. The strings are borrowed, because a tenant can create millions of such references.
-    #[doc(hidden)]
-    pub fn other_kinds(self) -> impl Iterator<Item = [&'g str; 2]> + 'g {
-        let store = self.store;
-        self.references_to_check().filter(move |edge| store.is_mismatched(*edge)).map(move |edge| {
-            let [api_version, kind, _] = store.owner_in_reference(edge);
-            [api_version, kind]
-        })
     }
 
     /// The incoming references of a virtual node, for finding the coordinates that its dependents use. Unless the node
@@ -281,16 +218,6 @@ impl<'g> Node<'g> {
         match self.store.reference_counts(self.index) {
             Some(counts) => counts.blocking > 0,
             None => self.blocking_dependents().next().is_some(),
-        }
-    }
-
-    /// Whether this node is blocked by an *idle* dependent: one that is not being deleted yet. For a node in foreground
-    /// deletion, this takes constant time.
-    #[doc(hidden)]
-    pub fn has_idle_blocking_dependents(self) -> bool {
-        match self.store.reference_counts(self.index) {
-            Some(counts) => counts.idle > 0,
-            None => self.blocking_dependents().any(|dependent| !dependent.is_being_deleted()),
         }
     }
 

@@ -20,10 +20,6 @@ pub enum Propagation {
 }
 
 impl Propagation {
-    /// All propagation policies.
-    #[doc(hidden)]
-    pub const ALL: [Propagation; 3] = [Propagation::Background, Propagation::Foreground, Propagation::Orphan];
-
     /// The value of `propagationPolicy` in a delete request.
     pub fn as_str(self) -> &'static str {
         match self {

@@ -1,6 +1,6 @@
 //! Reads a stored owner reference, and compares it with the owner's node.
 
-use crate::change::OwnerReference;
+use crate::change::{OwnerReference, TypedName, group_of};
 use crate::slab::NONE;
 use crate::store::{BLOCKS, CLUSTER_SCOPED, CONTROLLER, Edge, Store, VIRTUAL};
 
@@ -21,6 +21,23 @@ impl Store {
     pub(crate) fn is_in_wrong_namespace(&self, owner: u32, dependent: u32) -> bool {
         let namespace = self.node(owner).namespace;
         namespace != CLUSTER_SCOPED && namespace != self.node(dependent).namespace
+    }
+
+    /// Whether a reference from a dependent in `namespace` resolves to the node `index`, in any version of its API group.
+    pub(crate) fn is_found_by(
+        &self,
+        index: u32,
+        [api_version, kind, name]: TypedName<'_>,
+        namespace: &str,
+    ) -> bool {
+        self.has_kind(index, api_version, kind)
+            && self.has_name(index, name)
+            && ["", namespace].contains(&self.namespace(index))
+    }
+
+    pub(crate) fn has_kind(&self, index: u32, api_version: &str, kind: &str) -> bool {
+        let own = self.kind(index);
+        *own.kind == *kind && group_of(&own.api_version) == group_of(api_version)
     }
 
     /// Whether the owner's coordinates in a reference differ from those in the graph.

@@ -1,4 +1,26 @@
 //! The graph's storage: nodes, edges, names and the table of UIDs. The rules of garbage collection are in `graph.rs`.
+//!
+//! A node takes 52 bytes:
+//!
+//! | bytes | content |
+//! |---|---|
+//! | 16 | the UID, or the position of its text if it is not canonical |
+//! | 8 | the resourceVersion, if it is a number |
+//! | 8 | the position of the name |
+//! | 4 + 4 | the IDs of the namespace and of the kind with its apiVersion; both are interned |
+//! | 4 | the first owner reference |
+//! | 4 | the first owner reference that names this node, which starts the list of dependents |
+//! | 2 | the watch that reported the object |
+//! | 2 | flags |
+//!
+//! An owner reference takes 24 bytes: its dependent, its owner, the next reference of the dependent, the next and the
+//! previous reference in the owner's list, and the flags. If the apiVersion, kind or name in the reference differs from
+//! the owner's, the three are interned, and the last field also holds their ID. A name takes its length, rounded up to
+//! a multiple of 8 bytes. An entry in the table of UIDs takes 6 to 12 bytes. An object with one owner and a name of 24
+//! characters takes about 113 bytes in total. A node in foreground deletion takes 28 more
+//! bytes, for counters of the references to it.
+//!
+//! Nodes and references are stored in pages of 4,096, so they do not move when the graph grows.
 
 use std::hash::BuildHasher;
 
@@ -44,7 +66,7 @@ pub(crate) const OBSERVED: u16 = BEING_DELETED
     | TWO_KINDS
     | MALFORMED;
 
-/// A node (52 bytes). The crate's documentation describes the fields.
+/// A node (52 bytes).
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct NodeSlot {
     uid: [u8; 16],
@@ -265,7 +287,12 @@ impl Store {
 
     /// The owner references of a node, in order.
     pub(crate) fn references(&self, index: u32) -> impl Iterator<Item = u32> + '_ {
-        chain(self.node(index).first_reference, |edge| self.edge(edge).next_reference)
+        self.references_from(self.node(index).first_reference)
+    }
+
+    /// The reference `first`, and those of the same dependent after it.
+    pub(crate) fn references_from(&self, first: u32) -> impl Iterator<Item = u32> + '_ {
+        chain(first, |edge| self.edge(edge).next_reference)
     }
 
     /// All references to a node. References from the same dependent are adjacent, because they are always added

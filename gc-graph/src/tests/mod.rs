@@ -3,6 +3,7 @@
 mod bounds;
 mod changes;
 mod coordinates;
+mod forecasts;
 mod hostile;
 mod lists;
 mod model;

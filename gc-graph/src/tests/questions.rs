@@ -94,15 +94,15 @@ fn g11_blocking_chain_ends_at_unblocked_objects() {
     expect![[r#"
         Deployment.apps/v1 ns/d (d)
         ReplicaSet.apps/v1 ns/r (r) blocks Deployment d
-        Pod.v1 ns/p1 (p1) blocks ReplicaSet r, and nothing blocks it
-        Pod.v1 ns/p2 (p2) blocks ReplicaSet r, and nothing blocks it
+        Pod.v1 ns/p1 (p1) blocks ReplicaSet r: it is not being deleted
+        Pod.v1 ns/p2 (p2) blocks ReplicaSet r: it waits for a finalizer or its grace period
     "#]]
     .assert_eq(&chain(WORLD, "d"));
 }
 
 #[test]
 fn g11_blocking_chain_of_unblocked_object_is_itself() {
-    assert_eq!(chain(WORLD, "p2"), "Pod.v1 ns/p2 (p2), and nothing blocks it\n");
+    assert_eq!(chain(WORLD, "p2"), "Pod.v1 ns/p2 (p2): it waits for a finalizer or its grace period\n");
     assert_eq!(chain(WORLD, "not there"), "");
 }
 
@@ -175,7 +175,7 @@ fn g11_deleted_with_spares_what_others_keep() {
         nodes.sort_by_key(|node| node.name());
         names(nodes.into_iter())
     };
-    assert_eq!(deleted_with("o"), "a a-a unsure");
+    assert_eq!(deleted_with("o"), "a a-a orphaned unsure");
     assert_eq!(deleted_with("unseen"), "here there");
     assert_eq!(["other", "orphaning", "unknown"].map(deleted_with), [""; 3]);
 }

@@ -93,6 +93,7 @@ fn computing() -> Vec<Step> {
     let programs = [
         // As `cargo install` builds them: without the features that a build of the whole workspace enables.
         "cargo check --package gc-cli --locked",
+        "cargo clippy --package gc-graph --locked -- -D warnings",
         ".ci/static-program",
     ];
     let simulator = [
