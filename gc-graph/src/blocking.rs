@@ -43,12 +43,14 @@ pub struct BlockingStep<'g> {
 impl fmt::Display for BlockingChain<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for step in &self.steps {
-            step.node.fmt(f)?;
+            write!(f, "{}", step.node)?;
             if let Some(owner) = step.holds.and_then(|at| self.steps.get(at)) {
                 write!(f, " blocks {} {}", owner.node.kind(), owner.node.name())?;
             }
             if step.is_end {
                 write!(f, ": it {}", state_at_the_end(step.node))?;
+            } else if step.is_repeated {
+                write!(f, ": it is listed above")?;
             }
             writeln!(f)?;
         }

@@ -3,9 +3,9 @@
 use hashbrown::{HashMap, HashSet};
 
 use crate::graph::Graph;
-use crate::node::Node;
+use crate::node::{Node, OwnerState};
 use crate::slab::NONE;
-use crate::store::{ABSENT, IN_FOREGROUND_DELETION, MALFORMED, ORPHANING, VIRTUAL};
+use crate::store::{ABSENT, BEING_DELETED, IN_FOREGROUND_DELETION, MALFORMED, ORPHANING, VIRTUAL};
 use crate::uid::Uid;
 
 /// The search for the objects that go with some owners.
@@ -16,8 +16,8 @@ pub(crate) struct Cascade<F> {
     pub(crate) deleted: HashSet<u32>,
     /// Whether a reference of the second node can resolve to the first, which is a root.
     pub(crate) is_possible: F,
-    /// Whether an owner that is being deleted with Orphan keeps its dependents. It does so only until it has gone.
-    pub(crate) do_orphaning_owners_keep: bool,
+    /// Whether an owner that is being deleted keeps its dependents. It does so only until it has gone.
+    pub(crate) do_terminating_owners_keep: bool,
     /// The search stops after it has read more owner references than this.
     pub(crate) references_max: usize,
 }
@@ -28,9 +28,11 @@ impl Graph {
     /// being deleted with Orphan.
     ///
     /// Where the graph cannot tell, the answer names too many. It assumes that an owner that no watch has shown is
-    /// absent, that other deletions with Orphan end first, and that an object with the finalizer `orphan` takes its
-    /// dependents along, until its deletion has begun. It follows only owner references, so it lacks the contents of a
-    /// namespace, for example. A [dangling reference](Graph::dangling_references) keeps nothing.
+    /// absent, that an owner that is already being deleted keeps nothing, and that an object with the finalizer `orphan` takes its
+    /// dependents along, until its deletion has begun. A [dangling reference](Graph::dangling_references) keeps nothing.
+    ///
+    /// It follows only owner references, so it lacks the contents of a namespace, for example. An owner whose deletion
+    /// has not begun counts as staying, even if it is garbage itself.
     pub fn deleted_with(&self, uid: &Uid) -> Vec<Node<'_>> {
         self.deleted_with_all([uid])
     }
@@ -52,7 +54,7 @@ impl Graph {
             roots,
             deleted,
             is_possible,
-            do_orphaning_owners_keep: false,
+            do_terminating_owners_keep: false,
             references_max: usize::MAX,
         };
         let mut nodes = Vec::new();
@@ -73,11 +75,13 @@ impl Graph {
         let mut found = HashSet::new();
         let mut owners = Vec::new();
         for edge in self.store.references(dependent.index()) {
-            let owner = self.store.edge(edge).owner;
-            let may_exist = owner != NONE && self.store.is(owner, VIRTUAL);
-            let keeps = may_exist || self.keeps_dependent(edge);
-            if keeps && found.insert(owner) {
-                owners.push(Node::new(&self.store, owner));
+            let owner = match dependent.owner_state(edge) {
+                OwnerState::Virtual(owner) => owner,
+                OwnerState::Observed(owner) if dependent.dangling_reason(edge).is_none() => owner,
+                _ => continue,
+            };
+            if !owner.is_in_foreground_deletion() && found.insert(owner.index()) {
+                owners.push(owner);
             }
         }
         owners
@@ -89,7 +93,7 @@ impl Graph {
         cascade: Cascade<impl Fn(u32, u32) -> bool>,
         mut visit: impl FnMut(Node<'g>),
     ) -> bool {
-        let Cascade { roots, mut deleted, is_possible, do_orphaning_owners_keep, references_max } = cascade;
+        let Cascade { roots, mut deleted, is_possible, do_terminating_owners_keep, references_max } = cascade;
         let mut owners = roots.clone();
         let mut references = 0;
         // For each object that was kept when it was last reached, the reference that kept it. An object with n owners
@@ -120,7 +124,7 @@ impl Graph {
                         let owner = self.store.edge(edge).owner;
                         self.keeps_dependent(edge)
                             && !deleted.contains(&owner)
-                            && (do_orphaning_owners_keep || !self.store.is(owner, ORPHANING))
+                            && (do_terminating_owners_keep || !self.store.is(owner, BEING_DELETED))
                     });
                 }
                 if references_max < references {

@@ -6,7 +6,7 @@ use crate::change::OwnerReference;
 use crate::graph::Graph;
 use crate::node::{Node, OwnerState};
 use crate::slab::NONE;
-use crate::store::TWO_KINDS;
+use crate::store::{NEVER_OBSERVED, TWO_KINDS};
 
 /// An owner reference that resolves to no object in the graph; see [`Graph::dangling_references`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,12 +95,16 @@ impl<'g> Node<'g> {
         })
     }
 
-    fn dangling_reason(self, edge: u32) -> Option<DanglingReason<'g>> {
+    pub(crate) fn dangling_reason(self, edge: u32) -> Option<DanglingReason<'g>> {
         let store = self.store;
         let owner = match self.owner_state(edge) {
             OwnerState::Observed(owner) => owner,
             OwnerState::Absent => return Some(DanglingReason::Absent),
             OwnerState::Unknown if store.edge(edge).owner == NONE => return Some(DanglingReason::NoUid),
+            // If the object with this UID was deleted, it does not matter by which name the reference looks for it.
+            OwnerState::Unknown if !store.is(store.edge(edge).owner, NEVER_OBSERVED) => {
+                return Some(DanglingReason::Absent);
+            }
             OwnerState::Virtual(_) | OwnerState::Unknown => return Some(DanglingReason::NotInGraph),
         };
         let [api_version, kind, name] = store.owner_in_reference(edge);

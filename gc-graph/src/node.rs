@@ -28,7 +28,7 @@ impl Eq for Node<'_> {}
 /// The node's [`Coordinate`], like `Pod.v1 shop/web-1 (UID)`.
 impl fmt::Display for Node<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.coordinate().fmt(f)
+        f.pad(&self.coordinate().to_string())
     }
 }
 

@@ -40,7 +40,8 @@
 //! - Two workers never process the same item at once. If an item is added while it is being processed, it is handed out
 //!   again after it is done.
 //! - An item is in the queue at most once, with the earliest due time that was requested. An immediate add cancels a
-//!   delay. Only [`reschedule_after`](Queue::reschedule_after) can postpone an item.
+//!   delay. Only [`reschedule_after`](Queue::reschedule_after) can postpone an item. A retry that moves to another flow
+//!   waits for a token of that flow.
 //! - A [`Guard`] that is dropped without an ending retries its item.
 //! - After [`shut_down`](Queue::shut_down), ready items are still handed out, and so are items that were added again
 //!   while being processed. Delayed items, and later retries and adds, are dropped.
@@ -85,7 +86,8 @@
 //! count. The first retry is delayed too, by the base delay (kubernetes#108343). A plain add is never delayed.
 //!
 //! After its back-off, a retry takes a token from a [`TokenBucket`], and waits if there is none. So in every window of
-//! time, the retries that become ready stay within the burst and the rate of that bucket.
+//! time, the retries that become ready stay within the burst and the rate of that bucket, unless you set
+//! [`RateLimiter::with_max_delay`].
 //!
 //! If periodic work ends with `requeue_after`, its failures add up, however far apart they are. With the default
 //! limits, each retry after the 18th then waits 1,000 s.

@@ -74,13 +74,11 @@ impl Histogram {
     }
 
     /// Adds `count` observations of the same duration.
-    #[doc(hidden)]
     pub fn observe(&mut self, duration: Duration, count: u64) {
         self.add(to_nanos(duration), count);
     }
 
     /// Adds all observations of `other`.
-    #[doc(hidden)]
     pub fn merge(&mut self, other: &Histogram) {
         for (count, more) in self.counts.iter_mut().zip(other.counts) {
             *count += more;

@@ -96,6 +96,8 @@ struct State<T> {
     /// How often `shut_down` was called. If this number changes during a drain, the drain was interrupted. A flag would
     /// not work, because a new drain could reset the flag before the interrupted drain has seen it.
     shut_downs: u64,
+    /// The value of `shut_downs` when `shut_down_now` took the ready items away. No earlier drain is complete.
+    abandoned_at: u64,
 }
 
 struct Timekeeper {
@@ -166,6 +168,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
             tasks_wake_by: Duration::ZERO,
             draining_tasks: Wakers::default(),
             shut_downs: 0,
+            abandoned_at: 0,
         };
         Self {
             shared: Arc::new(Shared {
@@ -269,7 +272,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         Some(Guard::new(Cow::Borrowed(self), self.wait_and_start()?))
     }
 
-    /// Returns an item if one is ready, without waiting.
+    /// Returns an item if one is ready and its flow may have another worker, without waiting.
     pub fn try_get(&self) -> Option<Guard<'_, T>> {
         Some(Guard::new(Cow::Borrowed(self), self.try_start()?))
     }
@@ -459,10 +462,10 @@ impl<T: Eq + Hash + Clone> Queue<T> {
         (state, now)
     }
 
-    /// Reads the clock if `needs_time` is set or an item is delayed. Otherwise, and with a manual clock, returns
+    /// Reads the clock if `needs_time` is set or the queue waits for a time. Otherwise, and with a manual clock, returns
     /// the queue's last known time.
     fn now(&self, state: &State<T>, needs_time: bool) -> Duration {
-        if (needs_time || state.queue.waiting_len() > 0)
+        if (needs_time || state.queue.depends_on_time())
             && let Some(now) = self.read_clock()
         {
             return now;

@@ -153,7 +153,6 @@ impl RateLimiter {
     }
 
     /// Gives a flow a full bucket whenever it has been empty, so that only a lasting backlog of retries is limited.
-    #[doc(hidden)]
     #[must_use]
     pub fn refilling_empty_flows(mut self) -> Self {
         self.scope = Scope::BusyFlow;

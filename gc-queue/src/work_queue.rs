@@ -290,9 +290,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     }
 
     /// Returns the first ready item of the [flow](crate#flows) whose turn it is, in the highest priority. The item is
-    /// not handed out again before [`done`](Self::done). Returns `None` if no item is ready. If
-    /// [`is_shutting_down`](Self::is_shutting_down) is also true, later calls can return only items that were re-added
-    /// while being processed.
+    /// not handed out again before [`done`](Self::done). Returns `None` if no item is ready, or if their flows may have
+    /// no further worker. After a shutdown, go on until [`is_drained`](Self::is_drained) returns true.
     pub fn get(&mut self, now: Duration) -> Option<T> {
         self.start_next(now).map(|started| started.item)
     }
@@ -391,13 +390,11 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     }
 
     /// Number of delayed items.
-    #[doc(hidden)]
     pub fn waiting_len(&self) -> usize {
         self.waiting.len()
     }
 
     /// Number of items that are being processed.
-    #[doc(hidden)]
     pub fn processing_len(&self) -> usize {
         self.processing.len()
     }
@@ -412,7 +409,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     #[inline]
     pub fn advance_to(&mut self, now: Duration) {
         self.now = self.now.max(to_nanos(now));
-        if !self.waiting.is_idle() {
+        if self.depends_on_time() {
             self.make_due_items_pending();
         }
     }
@@ -485,6 +482,11 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
     /// Whether an item is ready or being processed.
     pub(crate) fn is_busy(&self) -> bool {
         !self.ready.is_empty() || self.processing.len() > 0
+    }
+
+    /// Whether an item is delayed, or a token bucket still refills.
+    pub(crate) fn depends_on_time(&self) -> bool {
+        !self.waiting.is_idle()
     }
 
     /// Whether an item is ready whose flow may have another worker.

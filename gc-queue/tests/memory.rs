@@ -1,6 +1,7 @@
 //! The memory of a burst returns, although some items stay.
 
-use std::time::Duration;
+use std::cell::Cell;
+use std::time::{Duration, Instant};
 
 use gc_queue::{Clock, Config, Queue};
 
@@ -8,15 +9,18 @@ const FLOWS: u64 = 20_000;
 
 #[test]
 fn f3_memory_of_many_flows_returns() {
-    let queue = Queue::new(Config { clock: Clock::Manual, ..Config::default() });
+    thread_local!(static NOW: Cell<Instant> = Cell::new(Instant::now()));
+    // Without timing, the queue reads its clock least often.
+    let queue = Queue::new(Config { clock: Clock::Custom(|| NOW.get()), timing: false, ..Config::default() });
     queue.add_to_flow(0, u64::MAX);
     let hanging = queue.try_get().unwrap();
     let memory = allocation_counter::measure(|| {
         (1..=FLOWS).for_each(|item| queue.add_to_flow(item, item));
         (1..=FLOWS).for_each(|_| queue.try_get().unwrap().retry());
-        queue.advance(Duration::from_millis(5));
+        NOW.set(NOW.get() + Duration::from_millis(5));
         (1..=FLOWS).for_each(|_| queue.try_get().unwrap().finish_ok());
-        queue.advance(Duration::from_secs(1));
+        NOW.set(NOW.get() + Duration::from_secs(1));
+        assert!(queue.try_get().is_none());
     });
     assert!(memory.bytes_current < 200_000, "{} of {} bytes stay", memory.bytes_current, memory.bytes_max);
     hanging.retry();

@@ -80,6 +80,25 @@ fn shutting_down_now_ends_the_workers_and_the_drain() {
 }
 
 #[test]
+fn drain_is_only_complete_if_it_was_before_shutting_down_now() {
+    for is_done in [false, true] {
+        let queue = Queue::default();
+        queue.add("item");
+        let mut drain = Task::new(queue.shut_down_with_drain_async(pending::<()>()));
+        assert!(drain.run().is_pending());
+        if is_done {
+            queue.get().unwrap().finish_ok();
+        }
+        assert_eq!(queue.shut_down_now().is_empty(), is_done);
+        assert_eq!(matches!(drain.run(), Poll::Ready(Drain::Complete { .. })), is_done);
+        assert!(
+            matches!(queue.shut_down_with_drain(), Drain::Complete { .. }),
+            "a later drain has nothing to wait for"
+        );
+    }
+}
+
+#[test]
 fn removed_item_is_not_handed_out() {
     let queue = Queue::<String>::default();
     queue.add("obsolete".to_owned());

@@ -8,14 +8,14 @@ use crate::node::Node;
 use crate::store::{ABSENT, NEVER_OBSERVED};
 use crate::uid::Uid;
 
-/// A cascade that runs now, while other owners may still be orphaning.
+/// A cascade that runs now, while other owners may still be terminating.
 fn current<F: Fn(u32, u32) -> bool>(
     roots: Vec<u32>,
     deleted: HashSet<u32>,
     is_possible: F,
     references_max: usize,
 ) -> Cascade<F> {
-    Cascade { roots, deleted, is_possible, do_orphaning_owners_keep: true, references_max }
+    Cascade { roots, deleted, is_possible, do_terminating_owners_keep: true, references_max }
 }
 
 #[doc(hidden)]

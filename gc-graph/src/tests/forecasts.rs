@@ -29,6 +29,9 @@ fn g11_each_dangling_reference_has_its_reason() {
         cm/b @ns owners=[cm/o#o, deployment.extensions/v1beta1/o#o, deploy/x#o, cm/other-name#gone]
         cm/c @other owners=[deploy/o#o]
         node/d owners=[deploy/o#o]
+        cm/e @ns owners=[cm/missing]
+        vdelete cm/missing @ns
+        cm/e @ns owners=[cm/renamed#missing]
         delete cm/gone @ns",
     );
     expect![[r#"
@@ -38,10 +41,12 @@ fn g11_each_dangling_reference_has_its_reason() {
         ConfigMap.v1 ns/b (b) refers to ConfigMap.v1 o (o): the kind or API group differs from that of Deployment.apps/v1 ns/o (o)
         ConfigMap.v1 ns/b (b) refers to Deployment.extensions/v1beta1 o (o): the kind or API group differs from that of Deployment.apps/v1 ns/o (o)
         ConfigMap.v1 ns/b (b) refers to Deployment.apps/v1 x (o): the name differs from that of Deployment.apps/v1 ns/o (o)
-        ConfigMap.v1 ns/b (b) refers to ConfigMap.v1 other-name (gone): the owner is not in the graph, but may exist
+        ConfigMap.v1 ns/b (b) refers to ConfigMap.v1 other-name (gone): the owner does not exist
         ConfigMap.v1 other/c (c) refers to Deployment.apps/v1 o (o): Deployment.apps/v1 ns/o (o) is in another namespace
         Node.v1 d (d) refers to Deployment.apps/v1 o (o): Deployment.apps/v1 ns/o (o) cannot own a cluster-scoped object
+        ConfigMap.v1 ns/e (e) refers to ConfigMap.v1 renamed (missing): the owner is not in the graph, but may exist
     "#]].assert_eq(&dangling(&graph));
+    assert_eq!(graph.kept_by(&"fine".into()).len(), 3);
 }
 
 #[test]
@@ -67,6 +72,13 @@ fn g11_deleted_with_stops_at_an_orphaning_dependent() {
     );
     assert_eq!(deleted_with_all(&graph, &["o"]), "orphaning");
     assert_eq!(deleted_with_all(&graph, &["o", "orphaning"]), "");
+}
+
+#[test]
+fn g11_deleted_with_does_not_count_on_a_terminating_owner() {
+    let graph = world("cm/a @ns\ncm/b @ns finalizers=[x] deleting\ncm/shared @ns owners=[cm/a, cm/b]");
+    assert_eq!(deleted_with_all(&graph, &["a"]), "shared");
+    assert_eq!(deleted_with_all(&graph, &["b"]), "");
 }
 
 #[test]

@@ -115,9 +115,9 @@ fn g11_blocking_chain_visits_a_cycle_once() {
     expect![[r#"
         ConfigMap.v1 ns/a (a)
         ConfigMap.v1 ns/b (b) blocks ConfigMap a
-        ConfigMap.v1 ns/b (b) blocks ConfigMap b
+        ConfigMap.v1 ns/b (b) blocks ConfigMap b: it is listed above
         ConfigMap.v1 ns/c (c) blocks ConfigMap b
-        ConfigMap.v1 ns/a (a) blocks ConfigMap c
+        ConfigMap.v1 ns/a (a) blocks ConfigMap c: it is listed above
     "#]]
     .assert_eq(&chain(cycle, "a"));
 }

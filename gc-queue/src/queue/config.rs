@@ -41,10 +41,15 @@ impl Clock {
 pub struct Config {
     /// Computes the back-off delay of retries.
     pub rate_limiter: RateLimiter,
-    /// The most items of one [flow](crate#flows) that are processed at once; at least 1. By default, there is no limit.
+    /// A [flow](crate#flows) with this many items in progress gets no further worker. It is at least 1, and by default
+    /// there is no limit.
     ///
     /// Set it below the number of your workers, so that a tenant whose items hang leaves workers to the others. The
-    /// limit also applies to items that were added without a flow, which all belong to flow 0.
+    /// limit also applies to items that were added without a flow, which all belong to flow 0. An item that moves to
+    /// another flow during its processing can take that flow past the limit.
+    ///
+    /// To find an item, `get` passes over each priority of each flow that is at its limit. So use few different
+    /// priorities with this setting, and not a timestamp, for example.
     ///
     /// ```
     /// use gc_queue::{Config, Queue};

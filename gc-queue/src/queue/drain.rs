@@ -14,7 +14,7 @@ use super::{Clock, Queue, State, wait};
 /// How a drain ended. `Display` describes it for a log.
 ///
 /// `dropped` counts the work that the shutdown has discarded so far: each item that was delayed, and each later retry,
-/// requeue or add of an item that is not going to be handed out anyway. [`Queue::shut_down_now`] returns these items.
+/// requeue or add of an item that is not going to be handed out anyway. [`Queue::shut_down_now`] adds the ready items, and returns them all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 #[non_exhaustive]
@@ -22,7 +22,7 @@ pub enum Drain {
     /// No item is ready or being processed any more.
     #[non_exhaustive]
     Complete {
-        /// Number of delayed items, retries and adds that were dropped.
+        /// Number of items, retries and adds that were dropped.
         dropped: u64,
     },
     /// [`Queue::shut_down`] or [`Queue::shut_down_now`] was called during the drain and ended it.
@@ -32,7 +32,7 @@ pub enum Drain {
         ready: usize,
         /// Number of items that workers were still processing.
         processing: usize,
-        /// Number of delayed items, retries and adds that were dropped.
+        /// Number of items, retries and adds that were dropped.
         dropped: u64,
     },
     /// The timeout expired before all items were processed.
@@ -42,7 +42,7 @@ pub enum Drain {
         ready: usize,
         /// Number of items that workers were still processing.
         processing: usize,
-        /// Number of delayed items, retries and adds that were dropped.
+        /// Number of items, retries and adds that were dropped.
         dropped: u64,
     },
 }
@@ -98,6 +98,9 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     /// ```
     pub fn shut_down_now(&self) -> Vec<T> {
         let mut state = self.lock();
+        if !state.queue.is_exhausted() {
+            state.abandoned_at = state.shut_downs + 1;
+        }
         let remaining = state.queue.shut_down_now();
         self.interrupt_drains(state);
         remaining
@@ -246,7 +249,7 @@ impl<T: Eq + Hash + Clone> State<T> {
         let ready = self.queue.len();
         let processing = self.queue.processing_len();
         let dropped = self.queue.dropped_by_shutdown();
-        if self.queue.is_drained() {
+        if self.queue.is_drained() && self.abandoned_at <= shut_downs {
             Some(Drain::Complete { dropped })
         } else if self.shut_downs != shut_downs {
             Some(Drain::Interrupted { ready, processing, dropped })
