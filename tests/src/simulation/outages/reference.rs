@@ -1,10 +1,11 @@
 //! A model of kube-controller-manager's garbage collector: its workers, its requests, its queue and its client.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use gc_api::{Propagation, Reply};
 use gc_queue::{RateLimiter, WorkQueue};
+use hashbrown::HashMap;
 
 use super::{Cost, Gateway, Outage, name_prefix};
 
