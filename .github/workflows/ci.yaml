@@ -28,7 +28,7 @@ jobs:
           - steps: test fuzz playground
           - steps: small-worlds simulate mistakes
           - steps: e2e
-          - steps: e2e-answers e2e-rescues
+          - steps: e2e-answers reports e2e-rescues
           - steps: rig deploy differential e2e-waiting gctest
           - steps: conformance chaos
           - steps: assumptions providers gctest-oldest

@@ -13,9 +13,8 @@ use super::{CLI, DAEMON, PROGRAMS, SIMULATE, SUITES, Step, repeat_flag};
 /// End-to-end tests that wait for timeouts.
 const WAITING: [&str; 4] =
     ["aggregated_api_down", "aggregated_wrong_date", "few_open_files", "undecodable_object"];
-/// End-to-end tests of the plugin that start their own API server, in two groups of similar duration.
-const ANSWERS: [&str; 12] = [
-    "reports",
+/// End-to-end tests of the plugin that start their own API server, in two groups.
+const ANSWERS: [&str; 11] = [
     "uninstall",
     "like_kubectl_pods",
     "like_kubectl_names",
@@ -69,7 +68,7 @@ fn waiting() -> Vec<Step> {
 /// Suites in which a plugin or an operator races with a controller. They begin when the step `test` has ended, and at
 /// most three run at once, so that no server lacks CPU time for long.
 fn with_servers() -> Vec<Step> {
-    let elsewhere = [&WAITING[..], &ANSWERS, &RESCUES, &["public_replays"]].concat();
+    let elsewhere = [&WAITING[..], &ANSWERS, &RESCUES, &["public_replays", "reports"]].concat();
     let differential = format!("{GO_MEMORY} {SUITES} differential --histories 40 --dry-runs {DAEMON}");
     let deploy = format!("{GO_MEMORY} {PROGRAMS} .ci/with-deploy-tools {SUITES} deploy");
     let scenarios = repeat_flag("--only", &CHAOS);

@@ -18,8 +18,8 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// A seed beyond those of the gate.
 const NEW_SEED: &str = "$((10000+RANDOM*32768+RANDOM))";
 
-/// Checks for which the gate has no time on two cores. They test the tests, the API server, the packages, and other
-/// versions of tools.
+/// Checks for which the gate has no time on two cores. They test the tests, the API server, the packages, other
+/// versions of tools, and the answers of `kubectl gc why` to public reports.
 pub(super) fn extra() -> Vec<Step> {
     let doctests = "cargo test --doc --locked --offline --target-dir target";
     let steps = [
@@ -48,6 +48,8 @@ pub(super) fn extra() -> Vec<Step> {
         ),
         Step::new("assumptions", &["cargo xtask assumptions"]),
         Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["tools", "build"]),
+        Step::new("reports", &[&format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} --only reports")])
+            .needs(&["tools", "build"]),
         // `cargo test` uses the seed 1.
         Step::new("fuzz", &[&format!("{SUITES} fuzz --seed 2 --cases 2000")]).needs(&["build"]),
         // With the oldest client-go that gctest supports.
