@@ -113,8 +113,8 @@ impl Delays {
     }
 
     /// See [`Timers::renumber`].
-    pub(crate) fn renumber(&mut self, new_slots: &[u32]) {
-        self.timers.renumber(new_slots);
-        self.retries.renumber(new_slots);
+    pub(crate) fn renumber(&mut self, new_slots: &[u32], len: usize) {
+        self.timers.renumber(new_slots, len);
+        self.retries.renumber(new_slots, len);
     }
 }

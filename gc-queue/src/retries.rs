@@ -126,7 +126,12 @@ impl Retries {
     pub(crate) fn pop_first(&mut self) -> Option<u32> {
         let Front { ready, retry } = *self.fronts.first()?;
         self.by_slot[retry.slot as usize] = None;
-        self.waiting.remove(&retry);
+        // With one line, this needs no search.
+        if self.waiting.first() == Some(&retry) {
+            self.waiting.pop_first();
+        } else {
+            self.waiting.remove(&retry);
+        }
         self.update_line(retry.line, |bucket| _ = bucket.take(ready.at));
         Some(retry.slot)
     }
@@ -154,16 +159,17 @@ impl Retries {
     }
 
     /// See [`Timers::renumber`](crate::timers::Timers::renumber).
-    pub(crate) fn renumber(&mut self, new_slots: &[u32]) {
-        self.by_slot = Vec::new();
-        let old = std::mem::take(&mut self.waiting);
-        for retry in &old {
-            self.update_line(retry.line, |_| {});
+    pub(crate) fn renumber(&mut self, new_slots: &[u32], len: usize) {
+        let renumbered = |retry: Waiting| Waiting { slot: new_slots[retry.slot as usize], ..retry };
+        self.waiting = std::mem::take(&mut self.waiting).into_iter().map(renumbered).collect();
+        self.by_slot = vec![None; if self.waiting.is_empty() { 0 } else { len }];
+        for retry in &self.waiting {
+            self.by_slot[retry.slot as usize] = Some(*retry);
         }
-        for retry in old {
-            self.set(new_slots[retry.slot as usize], retry.line, retry.back_off_end);
+        for front in self.lines.values_mut().filter_map(|line| line.front.as_mut()) {
+            front.retry = renumbered(front.retry);
         }
-        self.lines.shrink_to(LINES_KEPT);
+        self.fronts = self.lines.values().filter_map(|line| line.front).collect();
     }
 
     fn line_of(&self, flow: u64) -> u64 {
@@ -180,8 +186,12 @@ impl Retries {
         };
         line.buckets.iter_mut().for_each(change);
         let start = Waiting { line: key, back_off_end: Deadline::default(), slot: 0 };
-        let first = self.waiting.range(start..).next().filter(|retry| retry.line == key);
-        line.front = first.map(|&retry| {
+        let first = self
+            .waiting
+            .first()
+            .filter(|retry| start <= **retry)
+            .or_else(|| self.waiting.range(start..).next());
+        line.front = first.filter(|retry| retry.line == key).map(|&retry| {
             let at = retry.back_off_end.at.max(line.next_token_at());
             Front { ready: Deadline { at, ..retry.back_off_end }, retry }
         });

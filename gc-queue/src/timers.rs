@@ -59,10 +59,13 @@ impl Timers {
     }
 
     /// Updates the slots after the queue has compacted its entries. `new_slots[old]` is the new slot of the item that
-    /// was in slot `old`.
-    pub(crate) fn renumber(&mut self, new_slots: &[u32]) {
-        for (deadline, slot) in std::mem::take(self).queue {
-            self.set(new_slots[slot as usize], deadline);
+    /// was in slot `old`, and `len` is the new number of slots.
+    pub(crate) fn renumber(&mut self, new_slots: &[u32], len: usize) {
+        let old = std::mem::take(&mut self.queue);
+        self.queue = old.into_iter().map(|(deadline, slot)| (deadline, new_slots[slot as usize])).collect();
+        self.by_slot = vec![ABSENT; if self.queue.is_empty() { 0 } else { len }];
+        for &(deadline, slot) in &self.queue {
+            self.by_slot[slot as usize] = deadline;
         }
     }
 }

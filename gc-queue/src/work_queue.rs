@@ -788,7 +788,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         for entry in &mut entries {
             entry.flow = new_flows[entry.flow as usize];
         }
-        self.waiting.renumber(&new_slots);
+        self.waiting.renumber(&new_slots, entries.len());
         self.processing.renumber(&new_slots);
         (self.entries, self.free) = (entries, Vec::new());
     }
