@@ -281,8 +281,7 @@
 //! `cargo run --release -p gc-queue --example speed` measures the speed, and the example `scaling` each operation with
 //! 100,000 and 1,000,000 items. `cargo xtask bench --rows queue` compares the speed with client-go's queue, which runs the same workloads on the same machine, in alternating runs.
 //!
-//! - This queue is two to three times as fast as client-go's, with or without metrics. For delayed items, it is up to
-//!   six times as fast.
+//! - This queue is two to three times as fast as client-go's, with or without metrics, and more for delayed items.
 //! - The advantage over client-go is smallest for items that are added many times before they are handed out. Such a
 //!   duplicate add does not read the clock.
 //! - With metrics, half of the time for an item is spent on reading the clock: when the item is added, handed out, and

@@ -165,3 +165,35 @@ fn q2_retry_needs_a_token_of_each_bucket() {
     let ready = [0, 1, 2, 59, 60].map(|seconds| queue.metrics(Duration::from_secs(seconds)).depth);
     assert_eq!(ready, [1, 2, 3, 3, 4]);
 }
+
+#[test]
+fn q1_item_keeps_its_place_if_its_due_time_stays() {
+    let second = Duration::from_secs(1);
+    for delay in [Delay::For(second), Delay::RateLimited] {
+        let mut queue = WorkQueue::new(RateLimiter::new(Limit::Exponential { base: second, max: second }));
+        for item in ["a", "b", "a"] {
+            queue.add_with(Duration::ZERO, item, AddOptions { delay, ..AddOptions::default() });
+        }
+        assert_eq!([queue.get(second), queue.get(second)], [Some("a"), Some("b")]);
+    }
+}
+
+#[test]
+fn f2_timer_lengthens_the_back_off_only_if_that_has_ended() {
+    let [second, hour] = [1, 3_600].map(Duration::from_secs);
+    let limit = Limit::MaxOf(vec![
+        Limit::Exponential { base: 10 * second, max: hour },
+        Limit::TokenBucket(TokenBucket::every(hour, 1)),
+    ]);
+    for (timer, next_back_off) in [(9 * second, 10 * second), (11 * second, 20 * second)] {
+        let mut queue = WorkQueue::new(RateLimiter::new(limit.clone()).ignoring_early_retries());
+        queue.add_rate_limited(Duration::ZERO, "takes the token");
+        queue.add_rate_limited(Duration::ZERO, "item");
+        queue.add_after(Duration::ZERO, "item", timer);
+        // Both items are in progress, and the bucket is full again.
+        let now = 2 * hour;
+        assert!(queue.get(now).is_some() && queue.get(now).is_some());
+        queue.add_rate_limited(now, "item");
+        assert_eq!(queue.next_ready(now), Some(now + next_back_off));
+    }
+}
