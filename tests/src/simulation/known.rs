@@ -77,6 +77,7 @@ const OWNER_CACHE: &str = "gc-core/src/state/owner_cache.rs";
 const CHANGES: &str = "gc-core/src/state/changes.rs";
 const REPLIES: &str = "gc-core/src/state/replies.rs";
 const GRAPH_BUILDER: &str = "gc-core/src/watches/graph_builder.rs";
+const WORKER: &str = "crates/run/gc-workers/src/delete.rs";
 const MONITORS: &str = "gc-core/src/watches/monitors.rs";
 
 /// All injected bugs. The simulation must find each of them, as evidence that it would also find new bugs.
@@ -98,7 +99,7 @@ pub const KNOWN: &[Known] = &[
         7_003_440..7_050_000,
         &[Check::ForegroundTooEarly],
         &[Edit::Replace {
-            file: "crates/run/gc-workers/src/delete.rs",
+            file: WORKER,
             old: "attempt.removes_foreground_finalizer()",
             new: "false",
         }],
@@ -295,7 +296,7 @@ pub const KNOWN: &[Known] = &[
             file: FOREGROUND,
             before: "if state.graph().get(owner).is_some_and(Node::is_blocked) {",
             new: "return None;",
-        }],
+        }, Edit::Insert { file: WORKER, before: "let is_blocked =", new: "return Ok(());" }],
     ),
     // A single 404 is accepted as proof that an object in the graph no longer exists (kubernetes/kubernetes#98471).
     core(
