@@ -35,7 +35,8 @@ const QUESTIONS: [(&str, Question); 12] = [
     ("owner_states", |graph, _, _| graph.nodes().flat_map(Node::owner_states).count()),
     ("dependents", |graph, _, _| graph.nodes().flat_map(Node::dependents).count()),
     ("clone, and an empty list", |graph, _, _| {
-        let (mut graph, mut effects) = (graph.clone(), Vec::new());
+        let mut graph = graph.clone();
+        let mut effects = Vec::new();
         graph.forget_proofs_and_versions(None, &mut effects);
         graph.begin_list(SourceId(0));
         graph.end_list(SourceId(0), &mut effects);
@@ -71,8 +72,13 @@ fn graph_of(shape: Shape, len: usize) -> Graph {
         let blocking =
             |owner| OwnerReferenceRef { block_owner_deletion: Some(true), ..object(owner).as_owner() };
         let owner_references = &shape(at, len).map(blocking).collect::<Vec<_>>();
-        let (being_deleted, has_foreground_finalizer) = (at == 0, at == 0);
-        let seen = Observation { owner_references, being_deleted, has_foreground_finalizer, ..object(at) };
+        let is_first = at == 0;
+        let seen = Observation {
+            owner_references,
+            being_deleted: is_first,
+            has_foreground_finalizer: is_first,
+            ..object(at)
+        };
         graph.observe(&seen, &mut Vec::new());
     }
     graph

@@ -14,7 +14,7 @@ pub(crate) struct Cascade<F> {
     pub(crate) roots: Vec<u32>,
     /// The nodes that count as deleted already.
     pub(crate) deleted: HashSet<u32>,
-    /// Whether a reference of the second node can resolve to the first, which is a root.
+    /// Takes a root and one of its dependents, and says whether the dependent's namespace allows that owner.
     pub(crate) is_possible: F,
     /// Whether an owner that is being deleted keeps its dependents. It does so only until it has gone.
     pub(crate) do_terminating_owners_keep: bool,
@@ -28,8 +28,9 @@ impl Graph {
     /// being deleted with Orphan.
     ///
     /// Where the graph cannot tell, the answer names too many. It assumes that an owner that no watch has shown is
-    /// absent, that an owner that is already being deleted keeps nothing, and that an object with the finalizer `orphan` takes its
-    /// dependents along, until its deletion has begun. A [dangling reference](Graph::dangling_references) keeps nothing.
+    /// absent, that an owner that is already being deleted keeps nothing, and that an object with the finalizer `orphan`
+    /// takes its dependents along, until its deletion has begun.
+    /// A [dangling reference](Graph::dangling_references) keeps nothing.
     ///
     /// It follows only owner references, so it lacks the contents of a namespace, for example. An owner whose deletion
     /// has not begun counts as staying, even if it is garbage itself.

@@ -180,7 +180,8 @@
 //! - Flows share the workers within one priority. A flow has one token bucket and one count of workers for all its
 //!   priorities.
 //! - **Priorities are strict.** While a higher priority has ready items, lower ones get no worker, whatever their flow,
-//!   unless the flows of those items have reached their limit on workers. So if a tenant can cause any number of adds, such as changes of its objects, give those no higher priority than the
+//!   unless the flows of those items have reached their limit on workers. So if a tenant can cause any number of adds,
+//!   such as changes of its objects, give those no higher priority than the
 //!   work of other tenants. [`Snapshot::longest_wait_seconds`] and [`Queue::len_by_priority`] show a priority that starves.
 //!
 //! The first three rules are those of controller-runtime's priority queue. Its order differs in one respect: there, an
@@ -279,7 +280,8 @@
 //! # Speed
 //!
 //! `cargo run --release -p gc-queue --example speed` measures the speed, and the example `scaling` each operation with
-//! 100,000 and 1,000,000 items. `cargo xtask bench --rows queue` compares the speed with client-go's queue, which runs the same workloads on the same machine, in alternating runs.
+//! 100,000 and 1,000,000 items. `cargo xtask bench --rows queue` compares the speed with client-go's queue,
+//! which runs the same workloads on the same machine, in alternating runs.
 //!
 //! - This queue is two to three times as fast as client-go's, with or without metrics, and more for delayed items.
 //! - The advantage over client-go is smallest for items that are added many times before they are handed out. Such a

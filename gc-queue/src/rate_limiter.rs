@@ -219,7 +219,7 @@ impl RateLimiter {
     /// `now` is the time since any fixed start, which must be the same in all calls.
     pub fn when(&mut self, now: Duration, requeues: u32) -> Duration {
         let token_wait = Duration::from_nanos(self.limit.take(to_nanos(now)));
-        self.finish(self.back_off(requeues).max(token_wait))
+        self.cap_and_add_jitter(self.back_off(requeues).max(token_wait))
     }
 
     /// The part of the delay that depends on `requeues`.
@@ -227,15 +227,14 @@ impl RateLimiter {
         self.limit.back_off(requeues)
     }
 
-    /// Applies the maximum and the jitter to a delay.
-    pub(crate) fn finish(&mut self, delay: Duration) -> Duration {
+    pub(crate) fn cap_and_add_jitter(&mut self, delay: Duration) -> Duration {
         let delay = delay.min(self.max_delay);
         self.jitter.as_mut().map_or(delay, |jitter| jitter.stretch(delay))
     }
 
     /// After this time, a retry no longer waits for a token.
     pub(crate) fn longest_wait(&mut self) -> Option<Duration> {
-        (self.max_delay < Duration::MAX).then(|| self.finish(Duration::MAX))
+        (self.max_delay < Duration::MAX).then(|| self.cap_and_add_jitter(Duration::MAX))
     }
 
     pub(crate) fn buckets(&self) -> Vec<TokenBucket> {

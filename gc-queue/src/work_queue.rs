@@ -424,8 +424,8 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         }
     }
 
-    /// Returns when [`get`](Self::get) will next return an item: `now` if it would now, otherwise the earliest due
-    /// time. Returns `None` if it would not and no item is delayed. The caller needs only one timer, set to this time.
+    /// Returns when [`get`](Self::get) will next return an item: `now` if one is available, otherwise the earliest due
+    /// time. Returns `None` if no item is available or delayed. The caller needs only one timer, set to this time.
     pub fn next_ready(&mut self, now: Duration) -> Option<Duration> {
         self.advance_to(now);
         if self.can_start() { Some(self.now()) } else { self.next_waiting() }
@@ -624,7 +624,7 @@ impl<T: Eq + Hash + Clone> WorkQueue<T> {
         let flow = self.ready.key(entry.flow);
         let counted = if self.rate_limiter.ignores_early_retries { entry.elapsed_delays } else { requeues };
         let back_off = self.rate_limiter.back_off(counted.into());
-        let mut delay = self.rate_limiter.finish(back_off.min(back_off_max));
+        let mut delay = self.rate_limiter.cap_and_add_jitter(back_off.min(back_off_max));
         if let Some(limiter) = &mut self.custom_limiter
             && let Some(item) = &entry.item
         {

@@ -183,8 +183,10 @@ impl Model {
     }
 
     fn move_to_flow(&mut self, item: u16, flow: u64) {
-        let (now, is_shared) = (self.now, self.is_shared);
-        if let Some((at, _)) = self.item(item).retry.as_mut().filter(|_| !is_shared) {
+        let now = self.now;
+        if !self.is_shared
+            && let Some((at, _)) = &mut self.item(item).retry
+        {
             *at = now.max(*at);
         }
         let Some(index) = self.ready.iter().position(|other| *other == item) else {

@@ -135,8 +135,9 @@ impl<K: Clone + PartialEq> Seats<K> {
         }
         let mut futile_rejections = 0;
         if let Some(limit) = self.limit(now) {
-            // A rejection after the pause only shows that the limit has risen too far.
-            let is_futile = Some(limit.rejected_at) < taken_at && now < limit.rejected_at + HELD_FOR;
+            let has_obeyed_limit = taken_at.is_some_and(|taken_at| limit.rejected_at < taken_at);
+            // After `HELD_FOR`, the limit rises again, so a rejection only shows that it has risen too far.
+            let is_futile = has_obeyed_limit && now < limit.rejected_at + HELD_FOR;
             futile_rejections = limit.futile_rejections + u32::from(is_futile);
             let was_alone = self.taken.is_empty() && limit.seats == 1;
             if was_alone || FUTILE_REJECTIONS <= futile_rejections {

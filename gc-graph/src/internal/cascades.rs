@@ -8,8 +8,8 @@ use crate::node::Node;
 use crate::store::{ABSENT, NEVER_OBSERVED};
 use crate::uid::Uid;
 
-/// A cascade that runs now, while other owners may still be terminating.
-fn current<F: Fn(u32, u32) -> bool>(
+/// A cascade that has begun. Unlike in a forecast, an owner that is being deleted still keeps its dependents.
+fn running_cascade<F: Fn(u32, u32) -> bool>(
     roots: Vec<u32>,
     deleted: HashSet<u32>,
     is_possible: F,
@@ -39,7 +39,7 @@ impl Graph {
     ) -> bool {
         let is_possible = |_, dependent| ["", self.store.namespace(dependent)].contains(&namespace);
         let root: Vec<u32> = self.store.find(owner.as_ref()).into_iter().collect();
-        self.visit_cascade(current(root, HashSet::new(), is_possible, references_max), visit)
+        self.visit_cascade(running_cascade(root, HashSet::new(), is_possible, references_max), visit)
     }
 
     /// Like [`Graph::cascade`], for the objects in `namespace` whose owner is proved absent and was never observed. An
@@ -60,7 +60,7 @@ impl Graph {
                 && (self.store.is(*index, ABSENT) || is_absent(&self.store.to_uid(*index)))
         };
         let roots: Vec<u32> = self.store.indexes().filter(is_root).collect();
-        self.visit_cascade(current(roots, HashSet::new(), is_in_namespace, references_max), visit)
+        self.visit_cascade(running_cascade(roots, HashSet::new(), is_in_namespace, references_max), visit)
     }
 
     /// Like [`Graph::cascade`], for several owners in any namespace. The owners may still exist.
@@ -73,6 +73,6 @@ impl Graph {
         let mut roots: Vec<u32> = owners.into_iter().filter_map(|it| self.store.find(it.as_ref())).collect();
         roots.sort_unstable();
         let deleted = roots.iter().copied().collect();
-        self.visit_cascade(current(roots, deleted, |_, _| true, references_max), visit)
+        self.visit_cascade(running_cascade(roots, deleted, |_, _| true, references_max), visit)
     }
 }

@@ -43,7 +43,8 @@ impl Graph {
     /// returned even if a new dependent has made the absent node virtual again.
     pub fn absent_since_in_any_version(&self, coordinate: &Coordinate) -> Option<u32> {
         let index = self.store.find_with(&coordinate.uid, VIRTUAL | ABSENT)?;
-        let (node, namespace) = (Node::new(&self.store, index), &coordinate.namespace);
+        let node = Node::new(&self.store, index);
+        let namespace = &coordinate.namespace;
         let is_same = node.namespace() == namespace && node.is_found_by(coordinate.typed_name(), namespace);
         Some(self.store.proof_time_of(index)).filter(|time| is_same && *time != 0)
     }

@@ -14,7 +14,8 @@ use super::{Clock, Queue, State, wait};
 /// How a drain ended. `Display` describes it for a log.
 ///
 /// `dropped` counts the work that the shutdown has discarded so far: each item that was delayed, and each later retry,
-/// requeue or add of an item that is not going to be handed out anyway. [`Queue::shut_down_now`] adds the ready items, and returns them all.
+/// requeue or add of an item that is not going to be handed out anyway.
+/// After [`Queue::shut_down_now`], it also counts the items that were ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 #[non_exhaustive]
@@ -80,7 +81,7 @@ impl<T: Eq + Hash + Clone> Queue<T> {
     /// that this or an earlier shutdown has dropped. They all count in
     /// [`Snapshot::dropped_total`](crate::Snapshot::dropped_total).
     ///
-    /// An item that a worker holds is only among them if it was added again. If the worker then retries it, the next
+    /// An item that a worker holds is not among them, unless it was added again. If its processing fails later, the next
     /// call returns it. So to get everything, call this once more after the workers have ended.
     ///
     /// ```

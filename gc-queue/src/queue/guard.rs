@@ -90,7 +90,7 @@ impl<'queue, T: Eq + Hash + Clone> Guard<'queue, T> {
         self.last_step = LastStep::AddCapped(back_off_max);
     }
 
-    /// Ends the processing after a failure, and adds the item again after this delay. The retry counts in
+    /// Ends the processing after a failure, and adds the item again after this delay. The failure increases
     /// [`num_requeues`](Self::num_requeues), but takes no token, so use it only if something else limits the retries.
     ///
     /// ```
