@@ -202,8 +202,9 @@ fn repeated_name<T>(entries: Option<&[Named<T>]>, kind: &str, file: &Path) -> Op
 }
 
 fn add_entries<T: Default>(entries: &mut Vec<Entry<T>>, new: Option<Vec<Named<T>>>, kind: &str, file: &Path) {
+    let mut names: hashbrown::HashSet<String> = entries.iter().map(|entry| entry.name.clone()).collect();
     for Named { name, value } in new.into_iter().flatten() {
-        if entries.iter().all(|entry| entry.name != name) {
+        if names.insert(name.clone()) {
             let field_path = format!("{kind}s[{name}].{kind}");
             let value = value.unwrap_or_default();
             entries.push(Entry { name, value, file: file.to_owned(), field_path, flags: Vec::new() });
