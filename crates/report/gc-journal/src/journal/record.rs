@@ -150,7 +150,8 @@ impl Journal {
                 && (query.uid.is_empty() || entry.uid == uid)
                 && fits(&query.name, &entry.name)
                 && fits(&query.namespace, &entry.namespace)
-                && (query.resource.is_empty() || query.resource == entry.resource.to_string())
+                && (fits(&query.resource, &entry.resource.resource)
+                    || query.resource == entry.resource.to_string())
         });
         selected.take(RECORDS_MAX).map(|(number, entry)| self.to_record(number, entry)).collect()
     }
