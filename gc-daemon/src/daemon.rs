@@ -16,17 +16,20 @@ use gc_serve::{
     Access, Certificate, Files, Guard, Pages, Port, SECURE_CONNECTIONS_MAX, Security, Server, TlsSettings,
 };
 use gc_telemetry::FLUSH_WITHIN;
+use gc_telemetry::dry_run::DryRun;
 use gc_telemetry::events::Recorder;
 use gc_telemetry::health::Health;
 use gc_telemetry::metrics::Metrics;
 use gc_telemetry::recording::Recording;
+use gc_telemetry::sources::Sources;
+use gc_telemetry::verdict::Conclusion;
 use log::{info, warn};
 use serde_json::json;
 
 use crate::error::Error;
 use crate::flags::{Controller, Flags};
-use crate::settings::{exemptions, protections, retention, settings, trash};
-use crate::{COMMIT, config_file, reload, safeguards};
+use crate::settings::{ALWAYS_IGNORED, exemptions, protections, retention, settings, trash};
+use crate::{COMMIT, config_file, dry_run_timer, reload, safeguards};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -57,10 +60,11 @@ pub fn stop_timeout(flags: &Flags) -> Duration {
 /// A one-line message that says what to do: the configuration or the address is invalid, or a required thread could not
 /// be started or has ended. Temporary errors, such as an API server that is down, are logged and retried.
 pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
-    daemon_with_health(flags, stop, &drop)
+    daemon_with_health(flags, stop, &drop).map(drop)
 }
 
-/// Like [`daemon`]. `on_start` receives the state behind `/livez` and `/readyz`.
+/// Like [`daemon`], and returns the conclusion of a dry run. `on_start` receives the state behind `/livez` and
+/// `/readyz`, once the flags, the files and the ports are accepted.
 ///
 /// # Errors
 /// As [`daemon`].
@@ -68,7 +72,7 @@ pub fn daemon_with_health(
     flags: &Flags,
     stop: &Receiver<()>,
     on_start: &dyn Fn(Arc<Health>),
-) -> Result<(), String> {
+) -> Result<Option<Conclusion>, String> {
     run_daemon(flags, Host::Daemon, stop, on_start).map_err(|error| error.to_string())
 }
 
@@ -83,7 +87,7 @@ pub fn embedded(
     stop: &Receiver<()>,
     on_start: &dyn Fn(Arc<Health>),
 ) -> Result<(), String> {
-    run_daemon(flags, Host::Test(config), stop, on_start).map_err(|error| error.to_string())
+    run_daemon(flags, Host::Test(config), stop, on_start).map(drop).map_err(|error| error.to_string())
 }
 
 /// The dry run behind `kubectl gc ui`. It runs only the garbage collector, and changes nothing.
@@ -105,7 +109,9 @@ impl Observer {
     /// # Errors
     /// As [`daemon`].
     pub fn run(&self, stop: &Receiver<()>) -> Result<(), String> {
-        run_daemon(&self.flags()?, Host::Plugin(self), stop, &drop).map_err(|error| error.to_string())
+        run_daemon(&self.flags()?, Host::Plugin(self), stop, &drop)
+            .map(drop)
+            .map_err(|error| error.to_string())
     }
 
     fn flags(&self) -> Result<Flags, String> {
@@ -137,7 +143,7 @@ fn run_daemon(
     host: Host<'_>,
     stop: &Receiver<()>,
     on_start: &dyn Fn(Arc<Health>),
-) -> Result<(), Error> {
+) -> Result<Option<Conclusion>, Error> {
     flags.warnings.iter().for_each(|line| warn!("{line}"));
     let settings = settings(flags)?;
     let options = client_options(flags, &settings);
@@ -159,11 +165,7 @@ fn run_daemon(
         client = client.checking_cached_reads();
     }
     let (state, sources) = ControllerState::new(&settings);
-    on_start(sources.health.clone());
-    if flags.dry_run {
-        sources.health.set_dry_run();
-    }
-    sources.health.state().is_collector_off = !settings.collects_garbage;
+    report_mode(flags, &settings, &sources);
     if let Some(path) = &flags.journal_file {
         sources.journal.write_to(path.clone()).map_err(Error::Thread)?;
     }
@@ -208,6 +210,11 @@ fn run_daemon(
     });
     log_start(flags, &config);
     let controllers = start_controllers(flags, &context, &state).map_err(Error::Controllers)?;
+    let timer =
+        flags.dry_run_for.map(|duration| dry_run_timer::start(duration, sources.clone(), stop.clone()));
+    let timer = timer.transpose().map_err(Error::Thread)?;
+    let stop = timer.as_ref().unwrap_or(stop);
+    on_start(sources.health.clone());
     let outcome =
         run_event_loop(state, context.clone(), watches_max, &reloads, controllers, election.as_ref(), stop);
     if let Some(election) = election {
@@ -221,11 +228,22 @@ fn run_daemon(
     journal.flush();
     context.recording.iter().for_each(Recording::flush);
     // The user of `kubectl gc ui` has not asked for a dry run.
-    if let (Some(verdict), Host::Daemon | Host::Test(_)) = (metrics.last_verdict(), host) {
-        verdict.log();
-    }
+    let conclusion = sources.dry_run.get().filter(|_| !matches!(host, Host::Plugin(_))).and_then(DryRun::log);
     drop((server, secure_server));
-    outcome.map_err(Error::Controllers)
+    outcome.map(|()| conclusion).map_err(Error::Controllers)
+}
+
+/// Tells the pages whether the garbage collector deletes, only compares, or does not run.
+fn report_mode(flags: &Flags, settings: &Settings, sources: &Sources) {
+    sources.health.state().is_collector_off = !settings.collects_garbage;
+    if flags.dry_run {
+        sources.health.set_dry_run();
+    }
+    if flags.dry_run && settings.collects_garbage {
+        // The built-in collector ignores Events too.
+        let ignored = flags.gc_ignored_resources.iter().filter(|it| !ALWAYS_IGNORED.contains(&it.as_str()));
+        sources.dry_run.get_or_init(|| DryRun::new(ignored.cloned().collect()));
+    }
 }
 
 fn start_controllers(

@@ -7,6 +7,7 @@
 
 mod config_file;
 pub mod daemon;
+mod dry_run_timer;
 mod error;
 pub mod flags;
 #[cfg(test)]

@@ -3,7 +3,7 @@
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod static_glibc;
-mod watchdog;
+mod systemd;
 
 use std::error::Error;
 use std::fmt::Display;
@@ -18,6 +18,7 @@ use gc_daemon::daemon::{daemon_with_health, stop_timeout};
 use gc_daemon::flags::Flags;
 use gc_daemon::replay;
 use gc_telemetry::logging;
+use gc_telemetry::verdict::Conclusion;
 use gc_threads::ThreadError;
 use log::{info, warn};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
@@ -34,7 +35,8 @@ static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(target_feature = "crt-static")))]
 use dlmalloc as _;
 
-/// Exits with 0 after a signal or a completed command, 1 after an error, and 2 for an invalid flag (R8).
+/// Exits with 0 after a signal or a completed command, 1 after an error, and 2 for an invalid flag (R8). For
+/// `--dry-run-for`, see [`exit_code_of_dry_run`].
 fn main() -> ExitCode {
     // This comes first, because no other thread may run yet.
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
@@ -46,7 +48,7 @@ fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|command| command == "replay") {
         // For `--help` or a usage error, clap prints a message and exits with 0 or 2.
         let args = replay::Args::parse_from(std::env::args_os().skip(2));
-        return exit_code(replay::replay(args, &mut io::stdout().lock()));
+        return exit_code(replay::replay(args, &mut io::stdout().lock()).map(|()| ExitCode::SUCCESS));
     }
     let flags = match Flags::from_args(std::env::args_os()) {
         Ok(flags) => flags,
@@ -59,18 +61,29 @@ fn main() -> ExitCode {
     logging::log_panics();
     open_files::raise_limit();
     let ended = if flags.ttl_list {
-        gc_daemon::list_ttls(&flags, &mut io::stdout().lock()).map_err(Into::into)
+        gc_daemon::list_ttls(&flags, &mut io::stdout().lock()).map(|()| ExitCode::SUCCESS).map_err(Into::into)
     } else {
-        run(flags).inspect(|()| info!("stopped"))
+        let is_timed = flags.dry_run_for.is_some();
+        let conclusion = run(flags).inspect(|_| info!("stopped"));
+        conclusion.map(|it| if is_timed { exit_code_of_dry_run(it) } else { ExitCode::SUCCESS })
     };
     // Write the queued log lines and the counts of suppressed repeats before exiting.
     log::logger().flush();
     exit_code(ended)
 }
 
-fn exit_code(ended: Result<(), impl Display>) -> ExitCode {
+fn exit_code_of_dry_run(conclusion: Option<Conclusion>) -> ExitCode {
+    ExitCode::from(match conclusion {
+        Some(Conclusion::Agrees) => 0,
+        Some(Conclusion::Differs) => 3,
+        Some(Conclusion::Inconclusive) | None => 4,
+        Some(Conclusion::AgreesInPart) => 5,
+    })
+}
+
+fn exit_code(ended: Result<ExitCode, impl Display>) -> ExitCode {
     match ended {
-        Ok(()) => ExitCode::SUCCESS,
+        Ok(code) => code,
         Err(reason) => {
             eprintln!("gc-daemon: {reason}");
             ExitCode::FAILURE
@@ -79,7 +92,7 @@ fn exit_code(ended: Result<(), impl Display>) -> ExitCode {
 }
 
 /// Runs the daemon in its own thread, so that the main thread can exit after a signal even if the daemon hangs.
-fn run(flags: Flags) -> Result<(), Box<dyn Error>> {
+fn run(flags: Flags) -> Result<Option<Conclusion>, Box<dyn Error>> {
     let (stop, stopped) = bounded(0);
     let signalled = signals(&flags)?;
     if flags.exit_with_stdin {
@@ -89,7 +102,7 @@ fn run(flags: Flags) -> Result<(), Box<dyn Error>> {
     let (ended_in, ended) = bounded(1);
     let body = move || {
         // Sending fails if the main thread has already timed out waiting for this thread.
-        let _ = ended_in.send(daemon_with_health(&flags, &stopped, &watchdog::start));
+        let _ = ended_in.send(daemon_with_health(&flags, &stopped, &systemd::report_start));
     };
     Builder::new()
         .name("event-loop".into())
@@ -106,7 +119,7 @@ fn run(flags: Flags) -> Result<(), Box<dyn Error>> {
         Err(RecvTimeoutError::Disconnected) => has_panicked(),
         Err(RecvTimeoutError::Timeout) => {
             warn!("the event loop did not stop in time; exiting without waiting for it");
-            Ok(())
+            Ok(None)
         }
     }
 }

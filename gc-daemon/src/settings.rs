@@ -11,7 +11,7 @@ use crate::flags::{Controller, Flags};
 
 /// Resources that are never watched, whatever the flags say (S1). Events are numerous, expire by themselves and own
 /// nothing.
-const ALWAYS_IGNORED: [&str; 2] = ["events", "events.events.k8s.io"];
+pub(crate) const ALWAYS_IGNORED: [&str; 2] = ["events", "events.events.k8s.io"];
 
 /// Reads the `--ttl-config` file, and returns the settings.
 ///

@@ -43,28 +43,27 @@ impl KindQueue {
         self.items.iter().filter(move |(_, key)| key.0 == api_version && key.1 == kind).map(|(uid, _)| uid)
     }
 
-    /// The kinds with the most waiting objects, and how many objects wait for each. Long names are shortened.
-    pub(crate) fn counts(&self, graph: &Graph, max: usize) -> Vec<(String, usize)> {
-        let mut counts: HashMap<&KindKey, usize> = HashMap::new();
+    /// The kinds with the most waiting objects, each with these objects. Long names are shortened.
+    pub(crate) fn objects<'g>(&self, graph: &'g Graph, max: usize) -> Vec<(String, Vec<Node<'g>>)> {
+        let mut kinds: HashMap<&KindKey, Vec<Node<'g>>> = HashMap::new();
         for (uid, kind) in &self.items {
-            // A virtual node is an owner that is known only from owner references. Count its dependents instead: they
+            let objects = kinds.entry(kind).or_default();
+            // A virtual node is an owner that is known only from owner references. Take its dependents instead: they
             // wait for the kind too, but are often not in this queue.
-            let is_counted_itself = |dependent: &Node<'_>| self.items.contains_key(&dependent.uid());
-            let count = match graph.get(uid) {
+            let is_item = |dependent: &Node<'_>| self.items.contains_key(&dependent.uid());
+            match graph.get(uid) {
                 Some(node) if node.is_virtual() => {
-                    node.dependents().filter(|it| !is_counted_itself(it)).count()
+                    objects.extend(node.dependents().filter(|it| !is_item(it)));
                 }
-                Some(_) => 1,
-                None => 0,
-            };
-            *counts.entry(kind).or_default() += count;
+                node => objects.extend(node),
+            }
         }
-        let mut counts: Vec<(&KindKey, usize)> = counts.into_iter().collect();
-        counts.sort_unstable_by_key(|(kind, count)| (Reverse(*count), *kind));
+        let mut kinds: Vec<(&KindKey, Vec<Node<'g>>)> = kinds.into_iter().collect();
+        kinds.sort_unstable_by_key(|(kind, objects)| (Reverse(objects.len()), *kind));
         let name = |(api_version, kind): &KindKey| {
             format!("{}.{}", quoted(&shorten(kind)), quoted(&shorten(api_version)))
         };
-        counts.into_iter().take(max).map(|(kind, count)| (name(kind), count)).collect()
+        kinds.into_iter().take(max).map(|(kind, objects)| (name(kind), objects)).collect()
     }
 
     /// Adds an item, which [`KindQueue::take_served`] returns when the kind is served.
@@ -154,7 +153,7 @@ mod tests {
     fn r2b_names_of_awaited_kinds_are_shortened() {
         let (mut queue, graph) = (KindQueue::default(), Graph::new());
         queue.add(&graph, &Uid::new("o"), "v1", &"K".repeat(1_000_000));
-        assert_eq!(queue.counts(&graph, 9), [("K".repeat(253) + ".v1", 0)]);
+        assert_eq!(queue.objects(&graph, 9), [("K".repeat(253) + ".v1", Vec::new())]);
     }
 
     #[test]

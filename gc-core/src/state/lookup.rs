@@ -91,7 +91,7 @@ impl State {
     }
 
     /// Whether the cache or the record says that this owner of a dependent in `namespace` was deleted with Orphan.
-    pub(crate) fn is_uid_orphaned(&self, owner: &Uid, namespace: &str) -> bool {
+    pub fn is_uid_orphaned(&self, owner: &Uid, namespace: &str) -> bool {
         self.owners.is_uid_orphaned(owner) || self.is_recorded_as_orphaned(owner, namespace)
     }
 

@@ -172,9 +172,9 @@ impl State {
         self.absence_unconfirmed_total
     }
 
-    /// The unserved kinds that the most objects wait for, each with the number of these objects. At most `max` kinds.
-    pub fn awaited_kinds(&self, max: usize) -> Vec<(String, usize)> {
-        self.kind_queue.counts(&self.graph, max)
+    /// The unserved kinds that the most objects wait for, each with these objects. At most `max` kinds.
+    pub fn awaited_kinds(&self, max: usize) -> Vec<(String, Vec<Node<'_>>)> {
+        self.kind_queue.objects(&self.graph, max)
     }
 
     /// The number of objects that wait until a kind is served, and the number of distinct kinds that they wait for.

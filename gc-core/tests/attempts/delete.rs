@@ -170,7 +170,8 @@ fn r2b_dependents_of_an_unserved_owner_are_counted() {
         World::new("both cm/a @ns uid=a owners=[late/o#o]\nboth cm/b @ns uid=b owners=[late/o#o]");
     for attempt in ["o", "a"] {
         world.attempt(attempt);
-        assert_eq!(world.state.awaited_kinds(9), [("Late.late.example.com/v1".to_owned(), 2)]);
+        let awaited = world.state.awaited_kinds(9).into_iter().map(|(kind, objects)| (kind, objects.len()));
+        assert_eq!(Vec::from_iter(awaited), [("Late.late.example.com/v1".to_owned(), 2)]);
     }
 }
 

@@ -65,6 +65,9 @@ impl Flags {
         {
             return Err(Conflict::NoController);
         }
+        if self.dry_run_for.is_some() && !(self.dry_run && self.runs(Controller::GarbageCollector)) {
+            return Err(Conflict::NoVerdict);
+        }
         if self.dry_run && !self.namespaces.is_empty() {
             return Err(Conflict::NamespacesInDryRun);
         }
@@ -131,6 +134,10 @@ pub(super) enum Conflict<'f> {
     OnAndOff(&'static str),
     #[error("--dry-run: {0} does not support it; remove this controller from --controllers")]
     NoDryRun(&'static str),
+    #[error(
+        "--dry-run-for: needs garbage-collector-controller in --controllers, and contradicts --dry-run=false"
+    )]
+    NoVerdict,
     #[error("--namespaces: a dry run always covers all namespaces; remove one of the flags")]
     NamespacesInDryRun,
     #[error(

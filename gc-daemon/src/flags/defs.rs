@@ -28,7 +28,7 @@ In a cluster, turn off the built-in garbage collector: add -garbage-collector-co
 of kube-controller-manager, or set it to '*,-garbage-collector-controller' if there is none. API servers for tests, such as that of envtest, have none.";
 
 const EXAMPLES: &str = "\
-Exit codes: 0 after SIGTERM or SIGINT, 1 after an error, 2 for an invalid flag.
+Exit codes: 0 after SIGTERM or SIGINT, 1 after an error, 2 for an invalid flag. --dry-run-for has its own.
 
 Examples:
   Only observe, and log what would be deleted:
@@ -237,7 +237,7 @@ pub struct Flags {
     /// Print each Job's phase, finish time, TTL and expected deletion time, then exit.
     ///
     /// This changes nothing, and it works with any cluster.
-    #[arg(long, help_heading = "Finished Jobs")]
+    #[arg(long, value_name = "BOOL", help_heading = "Finished Jobs", num_args = 0..=1, default_value = "false", default_missing_value = "true", value_parser = values::boolean)]
     pub ttl_list: bool,
 
     /// The maximum number of requests per second, 0.1 to 10000; 0 means no limit.
@@ -272,9 +272,25 @@ pub struct Flags {
     /// Log what would be deleted and why, but change nothing.
     ///
     /// This also works while another garbage collector runs. Objects that the other one deletes first are not logged.
-    /// The page /status and the end of the log have the verdict: which of these objects nobody else has deleted.
-    #[arg(long, help_heading = "Operation")]
+    /// The page /status and the end of the log have the verdict: whether others have deleted the same objects.
+    #[arg(
+        long,
+        value_name = "BOOL",
+        help_heading = "Operation",
+        num_args = 0..=1,
+        default_value = "false",
+        default_missing_value = "true",
+        value_parser = values::boolean
+    )]
     pub dry_run: bool,
+
+    /// Do a dry run for this time, such as 10m, and exit with a code for its verdict.
+    ///
+    /// 0: others have deleted the same objects. 3: they have not. 4: the verdict is inconclusive. 5: no difference was
+    /// found, but not everything could be compared. While the verdict is inconclusive, the dry run goes on for up to 15
+    /// more seconds.
+    #[arg(long, value_name = "DURATION", help_heading = "Operation", allow_negative_numbers = true, value_parser = values::duration)]
+    pub dry_run_for: Option<Duration>,
 
     /// How long the Lease must go without renewal before another instance takes over.
     ///
@@ -368,13 +384,14 @@ pub struct Flags {
     ///
     /// For programs that start gc-daemon as a child process, such as tests. If the parent process is killed, its end of
     /// the pipe closes, and gc-daemon stops. Do not use this flag in a service, because its standard input is closed.
-    #[arg(long, help_heading = "Operation")]
+    #[arg(long, value_name = "BOOL", help_heading = "Operation", num_args = 0..=1, default_value = "false", default_missing_value = "true", value_parser = values::boolean)]
     pub exit_with_stdin: bool,
 
     /// How much is logged, from 0 to 10, as in Kubernetes.
     ///
     /// 0: start, stop, warnings, errors and deletions. 2: also each write and its reason. 4: also discovery and
-    /// watches. 5: also each decision. 8: also each request. Tokens are never logged.
+    /// watches. 5: also each decision. 8: also each request. The credentials for the API server are never
+    /// logged. The token for the pages of --metrics-bind-address is logged at the start.
     ///
     /// RUST_LOG sets levels by target, such as `warn` or `gc_client=trace`. From 2 on, this flag adds its lines to those.
     #[arg(short, long = "v", value_name = "N", help_heading = "Logging", default_value = "0", allow_negative_numbers = true, value_parser = values::verbosity)]

@@ -99,11 +99,6 @@ impl Exit {
                 format!("{}: no such flag; {advice}", shown(&argument))
             }
             ErrorKind::ArgumentConflict => format!("{flag}: is set more than once; remove one"),
-            ErrorKind::UnknownArgument if argument == "true" || argument == "false" => {
-                format!(
-                    "{argument}: the flag before it takes no value; write the flag alone, or leave it out"
-                )
-            }
             ErrorKind::UnknownArgument => {
                 let value = shown(&argument);
                 let is_flag = Flags::command().get_opts().flat_map(long_names).any(|name| name == value);

@@ -19,8 +19,9 @@ const ONLY_ONCE: [&str; 6] = ["config", "kubeconfig", "context", "ttl_config", "
 const NEVER_EMPTY: [&str; 3] = ["kubeconfig", "context", "namespaces"];
 /// Flags without which more is deleted or destroyed. An unset variable, or a file that was cut off, must not turn them
 /// off, so only `[]` means none.
-const SAFEGUARDS: [&str; 6] = [
+const SAFEGUARDS: [&str; 7] = [
     "cascade-limit",
+    "dry-run-for",
     "gc-ignored-resources",
     "keep-volumes-classes",
     "keep-volumes-for",
@@ -60,9 +61,14 @@ impl Flags {
         if flags.config.is_some() {
             (flags.command_line, flags.from_file) = (command_line, from_file);
         }
+        // An explicit `--dry-run=false` stays, so that the check refuses it.
+        if flags.dry_run_for.is_some() && matches.value_source("dry_run") != Some(ValueSource::CommandLine) {
+            flags.dry_run = true;
+        }
         flags.check_combinations().map_err(|problem| Exit::bad_flag(&problem.to_string()))?;
         flags.warnings = flags.ineffective_flag_warnings(&matches);
         flags.values = values(&matches);
+        flags.values.insert("dry-run".into(), flags.dry_run.to_string());
         flags.apply_default_journal_file();
         Ok(flags)
     }
@@ -102,10 +108,8 @@ impl Flags {
             {
                 return Err(FileError::Alias { key: name.clone(), of: other.to_owned() });
             }
-            let is_switch = flag.and_then(Arg::get_num_args).is_some_and(|values| values.max_values() == 0);
-            let may_be_empty = |it: &Arg| {
-                !is_switch && it.get_default_values().is_empty() && !NEVER_EMPTY.contains(&name.as_str())
-            };
+            let may_be_empty =
+                |it: &Arg| it.get_default_values().is_empty() && !NEVER_EMPTY.contains(&name.as_str());
             let arg = match setting.text.as_str() {
                 "" if SAFEGUARDS.contains(&name.as_str()) && !setting.is_empty_list => {
                     return Err(FileError::NoList { key: name.clone(), line: setting.line });
@@ -114,8 +118,6 @@ impl Flags {
                 "" if flag.is_some() => {
                     return Err(FileError::NoValue { key: name.clone(), line: setting.line });
                 }
-                "false" if is_switch => continue,
-                "true" if is_switch => format!("--{name}"),
                 value => format!("--{name}={value}"),
             };
             // Parse each flag on its own first, so that the error for an invalid one can name the `--config` file.

@@ -270,7 +270,7 @@ fn r7_a_bad_flag_gets_one_line() {
         why pod/a: why: flags begin with two hyphens; for this command, use kubectl gc why
         -x: no such flag; see gc-daemon --help
         now: flags begin with two hyphens; see gc-daemon --help
-        --dry-run false: false: the flag before it takes no value; write the flag alone, or leave it out
+        --dry-run=client: --dry-run client: must be true or false
         help: flags begin with two hyphens; write --help
         kubeconfig: flags begin with two hyphens; write --kubeconfig
         kubeconfig.yaml: flags begin with two hyphens; to use it as the kubeconfig, write --kubeconfig kubeconfig.yaml

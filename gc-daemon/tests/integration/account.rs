@@ -43,6 +43,16 @@ fn r2c_missing_permissions_are_reported_until_granted() {
 }
 
 #[test]
+fn r2c_revoked_token_has_no_permissions() {
+    let world = start(&[], answer(true));
+    world.fault(FaultRule::new("", status(401, "Unauthorized", "Unauthorized")));
+    // A new CRD makes the daemon run discovery at once.
+    world.server(|server| define(server, "Cluster", "example.com/v1", "Widget"));
+    world.until("the claim has ended", |world| state(world) == "unknown");
+    assert!(!world.daemon.page("/status").1.contains("may delete and patch all"));
+}
+
+#[test]
 fn r2c_full_permissions_cost_two_requests() {
     let world = start(&[], answer(true));
     assert_eq!(state(&world), "allowed");

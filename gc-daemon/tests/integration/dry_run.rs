@@ -3,7 +3,7 @@
 use gc_tests::sim::Method;
 use serde_json::{Value, json};
 
-use crate::process::{Daemon, SilentServer};
+use crate::process::{DEADLINE, Daemon, SilentServer};
 use crate::world::World;
 
 #[test]
@@ -73,13 +73,54 @@ fn r4b_status_and_last_lines_name_what_stays() {
         "verdict of the dry run after ",
         "it would have deleted 2 objects: 1 gone meanwhile, 0 terminating, 1 still there",
         &format!("ConfigMap.v1 ns/stays ({}): still there after ", world.uid("cm/stays @ns")),
-        "; its owners are gone or wait for it: ConfigMap owner of v1",
+        "; its owners are gone or in foreground deletion: ConfigMap owner of v1",
         "incomplete: it has seen too little garbage",
     ] {
         assert!(status.contains(text), "{text}: {status}");
         assert_eq!(world.daemon.log_count(text), 1, "{text}");
     }
     assert_eq!(world.daemon.log_count("it is not ready"), 0);
+}
+
+fn verdict(world: &World) -> Value {
+    serde_json::from_str::<Value>(&world.daemon.page("/status?format=json").1).unwrap()["verdict"].take()
+}
+
+#[test]
+fn r4b_held_object_that_others_delete_is_a_difference() {
+    let objects = "cm/owner @ns\npvc/data @ns owners=[cm/owner]\nsecret/ignored @ns\ncm/healthy @ns owners=[secret/ignored]";
+    let flags = ["--dry-run=true", "--cascade-limit=data", "--gc-ignored-resources=secrets,events"];
+    let world = World::with(objects, &flags, |_| {});
+    world.delete("cm/owner @ns", "Background");
+    world.daemon.wait_for_log("would have held");
+    world.delete("pvc/data @ns", "Background");
+    world.until("it differs", |world| verdict(world)["conclusion"] == "differs");
+    world.until("all is decided", |world| {
+        verdict(world)["gaps"].as_array().unwrap().iter().all(|gap| {
+            gap.as_str().unwrap().starts_with("it is too short")
+                || gap.as_str().unwrap().contains("too little garbage")
+        })
+    });
+    let verdict = verdict(&world);
+    assert!(verdict["wouldHaveLeft"]["items"][0]["name"].as_str().unwrap().contains("ns/data"), "{verdict}");
+    assert_eq!(verdict["notCompared"].as_array().unwrap().len(), 1, "{verdict}");
+    assert_eq!(world.daemon.metric("gc_held_objects_deleted_total"), Some(0.0));
+}
+
+#[test]
+fn r4b_timed_dry_run_exits_with_its_conclusion() {
+    let server = SilentServer::start();
+    let mut daemon = Daemon::start(&server.url(), &["--dry-run-for=1s"]);
+    assert_eq!(daemon.wait(DEADLINE).code(), Some(4));
+    assert_eq!(daemon.log_count("verdict of the dry run after 0s: inconclusive"), 1);
+
+    let mut world = World::with("cm/a @ns owners=[cm/nobody#u]", &["--dry-run-for=1h"], |_| {});
+    world.until("it is garbage", |world| verdict(world)["wouldHaveDeleted"] == 1);
+    world.patch("cm/a @ns", &json!({"metadata": {"ownerReferences": null}}));
+    world.until("it differs", |world| verdict(world)["conclusion"] == "differs");
+    world.daemon.signal("TERM");
+    assert_eq!(world.daemon.wait(DEADLINE).code(), Some(3));
+    assert!(world.written().is_empty());
 }
 
 #[test]

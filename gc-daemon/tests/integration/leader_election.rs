@@ -90,7 +90,7 @@ fn r3_not_ready_without_a_leader() {
     });
     world.until("/readyz says so", |world| {
         let (code, page) = world.daemon.page("/readyz");
-        code == 503 && page.contains("nobody is the leader")
+        code == 503 && page.contains("knows of no leader: it cannot read or write the Lease")
     });
     world.no_more_faults();
     world.daemon.wait_until_ready();

@@ -43,6 +43,7 @@ mod searches;
 mod secure_port;
 #[cfg(target_os = "linux")]
 mod signals;
+mod status;
 mod stored;
 mod survival;
 mod systemd;

@@ -66,6 +66,7 @@ fn r2_metrics_have_kube_controller_managers_names() {
         gc_graph_bytes gauge
         gc_graph_nodes gauge
         gc_held_cascades gauge
+        gc_held_objects_deleted_total counter
         gc_journal_file_lost_entries_total counter
         gc_kept_volume_bytes gauge
         gc_kept_volumes gauge

@@ -56,6 +56,7 @@ pub(crate) fn run(context: &Context, questions: &Receiver<Question>, answers: &S
             Err(error) => {
                 warn!("discovery failed and will be retried: {error}{}", hint(&error));
                 context.metrics.sync_errors.inc();
+                PermissionCheck::forget_if_rejected(context, &error);
             }
         }
         let mut next = Instant::now() + schedule.next(outcome);

@@ -99,8 +99,11 @@ impl Leadership {
             (true, _) => Some(Ok("this instance is the leader".to_owned())),
             (false, holder) if is_known => Some(Ok(format!("on standby, {holder} is the leader"))),
             (false, _) => {
-                let cause = state.failure.as_deref().unwrap_or("the election has not ended");
-                Some(Err(Failure(format!("nobody is the leader, so nothing is collected: {cause}"))))
+                let cause = match &state.failure {
+                    Some(failure) => format!("it cannot read or write {failure}"),
+                    None => "the election has not ended".to_owned(),
+                };
+                Some(Err(Failure(format!("this instance does not lead, and knows of no leader: {cause}"))))
             }
         }
     }

@@ -7,6 +7,7 @@
 //! queues.
 
 mod account;
+mod advice;
 mod answer;
 mod backlog;
 mod clock;

@@ -5,8 +5,10 @@ use std::time::Instant;
 use gc_api::{Reply, Request};
 use gc_core::Reason;
 use gc_fair::RequestEnd;
+use gc_threads::lock;
 use log::{debug, info, trace};
 
+use crate::advice::with_account_advice;
 use crate::answer::Answer;
 use crate::context::Context;
 
@@ -24,7 +26,7 @@ pub(crate) fn report_request(
         Request::Delete { uid, .. } if is_of_collector => Some(uid),
         _ => None,
     };
-    let metrics = &context.metrics;
+    let (metrics, sources) = (&context.metrics, context.metrics.sources());
     if let Some(uid) = watched_deletion {
         metrics.watch_lag.delete_sent(uid, Instant::now());
     }
@@ -47,11 +49,13 @@ pub(crate) fn report_request(
     }
     if let Some(uid) = watched_deletion {
         metrics.watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
-        if reply == Reply::DryRun {
-            metrics.count_garbage(uid);
+        if let Some(dry_run) = sources.dry_run.get().filter(|_| reply == Reply::DryRun) {
+            let state = lock(&sources.state);
+            dry_run.compare(|it, now| it.would_delete(now, &state, &request.target().resource, uid));
         }
     }
     if is_of_collector {
+        sources.refusals.record(request, &reply, with_account_advice);
         log_request(request, &reply);
     }
     (reply, end)

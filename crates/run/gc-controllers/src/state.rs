@@ -59,6 +59,9 @@ impl ControllerState {
             health: owned.reports.health.clone(),
             journal: Arc::new(SharedJournal::starting_at(start)),
             failures: owned.reports.failures.clone(),
+            refusals: Arc::default(),
+            bypassed_holds: Arc::default(),
+            dry_run: Arc::default(),
         };
         (owned, sources)
     }

@@ -15,7 +15,6 @@ use gc_threads::lock;
 
 use crate::account::{Account, WriteAccess};
 use crate::cascades::WouldHold;
-use crate::garbage::Garbage;
 use crate::problems::{Problem, Problems, current_time};
 use crate::safeguards::Safeguards;
 use crate::volumes::VolumeReports;
@@ -38,7 +37,6 @@ pub struct Health {
     workers_stuck_for: Mutex<Duration>,
     state: Mutex<State>,
     would_hold: WouldHold,
-    garbage: Garbage,
     safeguards: Arc<Safeguards>,
     volumes: Mutex<VolumeReports>,
     account: Mutex<Account>,
@@ -110,7 +108,6 @@ impl Health {
             workers_stuck_for: Mutex::default(),
             state: Mutex::new(state),
             would_hold: WouldHold::default(),
-            garbage: Garbage::default(),
             safeguards: Arc::default(),
             volumes: Mutex::default(),
             account: Mutex::default(),
@@ -170,10 +167,6 @@ impl Health {
     /// The cascades that a dry run would have held.
     pub fn would_hold(&self) -> &WouldHold {
         &self.would_hold
-    }
-
-    pub(crate) fn garbage(&self) -> &Garbage {
-        &self.garbage
     }
 
     /// The settings that protect data, and how they compare with the leader's.

@@ -5,11 +5,13 @@
 
 pub mod account;
 mod backlog;
+pub mod bypassed_holds;
 pub mod cascades;
 pub mod deletion_log;
+pub mod dry_run;
 pub mod events;
 pub mod failures;
-mod garbage;
+mod foreground;
 pub mod health;
 pub mod journal;
 mod journal_file;
@@ -21,6 +23,7 @@ pub mod observed;
 mod os;
 mod problems;
 pub mod recording;
+pub mod refusals;
 pub mod safeguards;
 pub mod sources;
 pub mod status;

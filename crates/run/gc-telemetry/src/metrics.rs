@@ -19,12 +19,11 @@ mod trash;
 mod ttl;
 
 use std::fmt;
-use std::sync::{Arc, MutexGuard, OnceLock};
+use std::sync::{Arc, MutexGuard};
 use std::time::{Duration, Instant};
 
 use gc_api::{Propagation, Request};
 use gc_client::{Error, RequestCounts};
-use gc_graph::Uid;
 use prometheus_client::encoding::{prometheus_text, text};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -37,7 +36,6 @@ use crate::deletion_log::DeletionLog;
 use crate::lag::WatchLag;
 use crate::observed::ObservedDeletions;
 use crate::sources::Sources;
-use crate::verdict::{LOGGED_MAX, Verdict};
 use crate::volumes::VolumeReports;
 use clients::Clients;
 use observed::ObservedCollector;
@@ -91,7 +89,6 @@ pub struct Metrics {
     /// Set to 1 while the `--config` file is invalid, or has changes that need a restart.
     pub config_outdated: Gauge,
     dry_run_holds: Counter,
-    last_verdict: OnceLock<Verdict>,
     sources: Sources,
 }
 
@@ -142,7 +139,7 @@ impl Metrics {
         let build = register(&mut registry, "gc_build_info", help, Family::default());
         let help = "1 if the file of --config is invalid or has changes that need a restart, else 0";
         let config_outdated = register(&mut registry, "gc_config_outdated", help, Gauge::default());
-        let observed = Arc::<ObservedDeletions>::default();
+        let observed = Arc::new(ObservedDeletions::new(Arc::clone(&sources.bypassed_holds)));
         registry.register_collector(Box::new(ObservedCollector(Arc::clone(&observed))));
         registry.register_collector(Box::new(QueueCollector(sources.clone())));
         registry.register_collector(Box::new(StateCollector(sources.clone())));
@@ -170,7 +167,6 @@ impl Metrics {
             dry_run_writes,
             config_outdated,
             dry_run_holds,
-            last_verdict: OnceLock::new(),
             sources,
         }
     }
@@ -252,21 +248,9 @@ impl Metrics {
         }
     }
 
-    /// Remembers an object that a dry run would have deleted. The caller must not hold the lock of the state.
-    pub fn count_garbage(&self, uid: &Uid) {
-        self.sources.health.garbage().add(&self.sources.state, uid, Instant::now());
-    }
-
-    /// Takes the last verdict, if this is a dry run. Call this before the shutdown ends the watches and empties the queues.
-    pub fn end_dry_run(&self) {
-        if let Some(verdict) = Verdict::new(&self.sources, LOGGED_MAX, Instant::now()) {
-            self.last_verdict.get_or_init(|| verdict);
-        }
-    }
-
-    /// The verdict that [`Metrics::end_dry_run`] has taken.
-    pub fn last_verdict(&self) -> Option<&Verdict> {
-        self.last_verdict.get()
+    /// What the pages report besides these metrics.
+    pub fn sources(&self) -> &Sources {
+        &self.sources
     }
 
     /// Records whether this instance holds the Lease named `lease`.

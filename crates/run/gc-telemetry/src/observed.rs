@@ -1,8 +1,8 @@
 //! Logs and counts the deletions that the watches show, whoever has made them.
 
 use std::collections::VecDeque;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use gc_api::{MetaBatch, quoted};
@@ -14,6 +14,7 @@ use gc_journal::tally::{Cause, Deleted, QUIET, Report, Tally};
 use gc_threads::lock;
 use log::{Level, log};
 
+use crate::bypassed_holds::BypassedHolds;
 use crate::journal::SharedJournal;
 
 /// How long a deletion waits before the journal is asked for its cause, which another watch may show a moment later.
@@ -26,15 +27,29 @@ const LINES_MAX: usize = 10;
 const NAMED_RESOURCES_MAX: usize = 10;
 
 /// The observed deletions of one daemon.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct ObservedDeletions {
     /// The deletions that are not counted yet, oldest first.
-    waiting: Mutex<VecDeque<(Duration, Deleted)>>,
+    waiting: Mutex<VecDeque<Waiting>>,
     pub(crate) tally: Mutex<Tally>,
     is_standby: AtomicBool,
+    bypassed_holds: Arc<BypassedHolds>,
+}
+
+#[derive(Debug)]
+struct Waiting {
+    at: Duration,
+    object: Deleted,
+    /// Set if this instance held the object.
+    held: Option<Box<Coordinate>>,
 }
 
 impl ObservedDeletions {
+    pub(crate) fn new(bypassed_holds: Arc<BypassedHolds>) -> ObservedDeletions {
+        let (waiting, tally, is_standby) = Default::default();
+        ObservedDeletions { waiting, tally, is_standby, bypassed_holds }
+    }
+
     /// Records whether another instance leads. That instance logs the same deletions.
     pub fn set_standby(&self, is_standby: bool) {
         self.is_standby.store(is_standby, Ordering::Relaxed);
@@ -68,7 +83,12 @@ impl ObservedDeletions {
             if WAITING_MAX <= waiting.len() {
                 self.count(entries, waiting.pop_front());
             }
-            waiting.push_back((journal.now(), Deleted::in_journal(entries, resource, node)));
+            let is_held = state.cascades().held_len() > 0 && state.hold_of(&node.uid()).is_some();
+            waiting.push_back(Waiting {
+                at: journal.now(),
+                object: Deleted::in_journal(entries, resource, node),
+                held: is_held.then(|| node.coordinate().into()),
+            });
         });
     }
 
@@ -85,18 +105,22 @@ impl ObservedDeletions {
     fn tick_at(&self, journal: &SharedJournal, now: Duration) {
         journal.read(|journal| {
             let mut waiting = lock(&self.waiting);
-            let ready = waiting.partition_point(|(at, _)| *at + CAUSE_WAIT <= now);
+            let ready = waiting.partition_point(|it| it.at + CAUSE_WAIT <= now);
             self.count(journal, waiting.drain(..ready));
             waiting.shrink_to_fit();
         });
+        self.bypassed_holds.log();
         let reports = lock(&self.tally).take_reports(now, LINES_MAX);
         for report in reports {
             log!(self.level(), "{}", describe(&report));
         }
     }
 
-    fn count(&self, journal: &Journal, deletions: impl IntoIterator<Item = (Duration, Deleted)>) {
-        for (at, object) in deletions {
+    fn count(&self, journal: &Journal, deletions: impl IntoIterator<Item = Waiting>) {
+        for Waiting { at, object, held } in deletions {
+            if let Some(held) = held.filter(|_| journal.has_bypassed_collector(object.uid())) {
+                self.bypassed_holds.add(*held);
+            }
             lock(&self.tally).add(at, &object, journal.root_cause_of(object.uid()));
         }
     }

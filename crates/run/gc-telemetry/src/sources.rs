@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
 use gc_core::State;
@@ -10,9 +10,12 @@ use gc_graph::Uid;
 use gc_queue::{Queue, Snapshot};
 use gc_threads::lock;
 
+use crate::bypassed_holds::BypassedHolds;
+use crate::dry_run::DryRun;
 use crate::failures::Failures;
 use crate::health::Health;
 use crate::journal::SharedJournal;
+use crate::refusals::Refusals;
 
 /// What metrics and pages read. The state and the queues belong to the controllers, and only they change them. Clones
 /// refer to the same data.
@@ -36,6 +39,12 @@ pub struct Sources {
     pub journal: Arc<SharedJournal>,
     /// The objects whose attempts keep failing.
     pub failures: Arc<Failures>,
+    /// The resources for which the API server has refused a write.
+    pub refusals: Arc<Refusals>,
+    /// The held objects that another client has deleted.
+    pub bypassed_holds: Arc<BypassedHolds>,
+    /// Set if the garbage collector runs as a dry run.
+    pub dry_run: Arc<OnceLock<DryRun>>,
 }
 
 impl Sources {
@@ -51,6 +60,9 @@ impl Sources {
             health: Arc::new(Health::new(Instant::now())),
             journal: Arc::default(),
             failures: Arc::default(),
+            refusals: Arc::default(),
+            bypassed_holds: Arc::default(),
+            dry_run: Arc::default(),
         }
     }
 

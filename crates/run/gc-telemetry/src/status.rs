@@ -5,20 +5,23 @@
 use std::fmt::{self, Write as _};
 use std::time::Instant;
 
-use gc_api::printable;
-use gc_graph::Coordinate;
+use gc_api::{list_names, printable};
+use gc_graph::{Coordinate, Node};
 use gc_journal::journal::PastCascade;
 use gc_threads::lock;
+use gc_verdict::Verdict;
 use serde::Serialize;
 
 use crate::account::WriteAccess;
-use crate::cascades;
 pub use crate::problems::HoldFilter;
 use crate::problems::{NAMED_MAX, Problem, Problems};
 use crate::safeguards::Comparison;
 use crate::sources::Sources;
-use crate::verdict::Verdict;
 use crate::volumes::TrashStatus;
+use crate::{cascades, foreground};
+
+/// How many objects are named for a kind that is not served.
+const UNSERVED_NAMES_MAX: usize = 5;
 
 /// The content of `/status`.
 #[derive(Debug, Default, Serialize)]
@@ -46,8 +49,13 @@ pub struct Status {
     /// Kinds that the API server does not serve, and that some objects need before they can be processed.
     unserved_kinds: Problems,
     failing_objects: Problems,
+    /// The resources for which the API server has refused a write, even if the object has gone since.
+    refused_resources: Problems,
+    waiting_foreground_owners: Problems,
     waiting_orphaned_owners: Problems,
     held_cascades: Problems,
+    /// The held objects that another client has deleted.
+    deleted_held_objects: Problems,
     malformed_objects: Problems,
     /// The large cascading deletions of the last week. They are reported even without `--cascade-limit`.
     large_cascades: Problems,
@@ -90,19 +98,25 @@ impl Status {
             wait_seconds: queue.longest_wait_seconds,
         });
         let dry_run = sources.health.is_dry_run();
-        let account = sources.health.account().clone();
+        let mut account = sources.health.account().clone();
+        if !health.not_ready.is_empty() && account.write_access == Some(WriteAccess::Allowed) {
+            let message =
+                "this account had all of them at the last check, but this instance is not ready now";
+            account.write_access = Some(WriteAccess::Unknown(message.into()));
+        }
         let large_cascades = large_cascades(sources);
         let failures = sources.failures.problems();
-        let verdict = Verdict::new(sources, holds.limit.unwrap_or(NAMED_MAX), Instant::now());
+        let verdict = sources.dry_run.get().map(|it| it.verdict(sources, holds.limit.unwrap_or(NAMED_MAX)));
         let state = lock(&sources.state);
         let graph = state.graph();
         let failing = failures.into_iter().filter_map(|(uid, problem)| {
             Some(Problem { name: graph.get(&uid)?.coordinate().to_string(), ..problem })
         });
         let failing: Vec<Problem> = failing.collect();
-        let unserved = state.awaited_kinds(NAMED_MAX).into_iter().map(|(kind, count)| {
-            Problem::of(&kind, format!("{count} objects wait until this kind is served"))
-        });
+        let unserved = state
+            .awaited_kinds(NAMED_MAX)
+            .into_iter()
+            .map(|(kind, objects)| Problem::of(&kind, unserved(&objects)));
         let waits_for = format!(
             "{} for {}",
             if dry_run { "would wait" } else { "waits" },
@@ -119,6 +133,9 @@ impl Status {
             version: env!("CARGO_PKG_VERSION"),
             unserved_kinds: Problems::new(state.waiting_for_kind_len().1, unserved),
             failing_objects: Problems::new(failing.len(), failing),
+            refused_resources: sources.refusals.problems(),
+            waiting_foreground_owners: foreground::waiting_owners(&state),
+            deleted_held_objects: sources.bypassed_holds.problems(),
             waiting_orphaned_owners: Problems::new(state.watches().orphaning_len(), owners),
             held_cascades,
             large_cascades,
@@ -136,6 +153,11 @@ impl Status {
             malformed_objects: health.malformed_objects,
         }
     }
+}
+
+fn unserved(objects: &[Node<'_>]) -> String {
+    let names = list_names(objects, objects.len(), UNSERVED_NAMES_MAX);
+    format!("until it is served, gc-daemon deletes no object that depends on it: {names}")
 }
 
 fn large_cascades(sources: &Sources) -> Problems {
@@ -195,8 +217,11 @@ impl fmt::Display for Status {
             ("kinds that cannot be listed or watched", &self.failing_kinds),
             ("kinds that are not served", &self.unserved_kinds),
             ("objects that fail again and again", &self.failing_objects),
+            ("resources with refused requests", &self.refused_resources),
+            ("owners that wait in foreground deletion", &self.waiting_foreground_owners),
             (waiting, &self.waiting_orphaned_owners),
             (held, &self.held_cascades),
+            ("held objects that others have deleted", &self.deleted_held_objects),
             ("malformed objects", &self.malformed_objects),
             ("large deletions of the last week", &self.large_cascades),
         ]
@@ -272,9 +297,15 @@ mod tests {
             objects that fail again and again: 1
               Pod.v1 ns/"a\nready: no" (u) since has failed 8 times and will be tried again: refused
 
+            resources with refused requests: 0
+
+            owners that wait in foreground deletion: 0
+
             orphaned owners that wait: 0
 
             deletions that are held: 0
+
+            held objects that others have deleted: 0
 
             malformed objects: 0
 
@@ -307,6 +338,6 @@ mod tests {
         let sources = Sources::new(State::new(gc_core::Options::default()));
         sources.health.set_ready();
         let status = Status { queues: Vec::new(), ..Status::new(&sources, None) };
-        expect![[r#"{"version":"0.1.0","notReady":"","leader":null,"dryRun":false,"failingKinds":{"count":0,"items":[]},"unservedKinds":{"count":0,"items":[]},"failingObjects":{"count":0,"items":[]},"waitingOrphanedOwners":{"count":0,"items":[]},"heldCascades":{"count":0,"items":[]},"malformedObjects":{"count":0,"items":[]},"largeCascades":{"count":0,"items":[]},"queues":[]}"#]].assert_eq(&serde_json::to_string(&status).unwrap());
+        expect![[r#"{"version":"0.1.0","notReady":"","leader":null,"dryRun":false,"failingKinds":{"count":0,"items":[]},"unservedKinds":{"count":0,"items":[]},"failingObjects":{"count":0,"items":[]},"refusedResources":{"count":0,"items":[]},"waitingForegroundOwners":{"count":0,"items":[]},"waitingOrphanedOwners":{"count":0,"items":[]},"heldCascades":{"count":0,"items":[]},"deletedHeldObjects":{"count":0,"items":[]},"malformedObjects":{"count":0,"items":[]},"largeCascades":{"count":0,"items":[]},"queues":[]}"#]].assert_eq(&serde_json::to_string(&status).unwrap());
     }
 }

@@ -15,6 +15,12 @@ impl Journal {
         self.collecting_since = is_collecting.then(|| self.collecting_since.unwrap_or(now));
     }
 
+    /// Whether another client has deleted an object while this instance was the garbage collector, other than with its
+    /// namespace or its CRD.
+    pub fn has_bypassed_collector(&self, uid: &Uid) -> bool {
+        self.deletion_entry(uid).is_some_and(|entry| entry.is_bypass && self.container_of(entry).is_none())
+    }
+
     /// The value of [`Entry::is_bypass`] for a deletion that this instance has not requested.
     pub(super) fn judge_bypass(&mut self, state: &State, entry: &Entry) -> bool {
         let Some(since) = self.collecting_since.filter(|_| !entry.owners.is_empty()) else { return false };

@@ -4,7 +4,7 @@
 use std::mem::discriminant;
 use std::time::{Duration, Instant};
 
-use gc_client::{Client, Discovery};
+use gc_client::{Client, Discovery, Error};
 use gc_telemetry::account::WriteAccess;
 use log::{Level, log};
 use serde_json::json;
@@ -49,6 +49,15 @@ impl PermissionCheck {
             log!(level, "{access}");
         }
         context.metrics.account().write_access = Some(access);
+    }
+
+    /// Replaces the result of the last check if `error` shows that the credentials were revoked, or have expired.
+    pub(crate) fn forget_if_rejected(context: &Context, error: &Error) {
+        if let (Error::Status(status), Some(access)) = (error, &mut context.metrics.account().write_access)
+            && status.code == 401
+        {
+            *access = WriteAccess::Unknown("the API server no longer accepts the credentials".into());
+        }
     }
 }
 

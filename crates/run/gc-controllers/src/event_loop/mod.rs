@@ -379,7 +379,8 @@ impl Loop<'_> {
 
     /// Stops all threads (R6).
     fn stop(self, threads: [JoinHandle<()>; 2]) {
-        self.context.metrics.end_dry_run();
+        let sources = self.context.metrics.sources();
+        sources.dry_run.get().inspect(|dry_run| dry_run.end(sources));
         self.health.set_not_ready("stopping");
         self.shared.stop();
         let (other_workers, mut others) = self.controllers.stop();

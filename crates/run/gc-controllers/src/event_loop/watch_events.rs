@@ -39,6 +39,9 @@ impl Loop<'_> {
             // Keep the events of a stopped watch out of the journal: another resource may have reused its source ID.
             if self.builder.monitors().get(monitor).is_some() {
                 self.context.metrics.observed.observe(&self.context.journal, &state, monitor.source, &event);
+                if let Some(dry_run) = self.context.metrics.sources().dry_run.get() {
+                    dry_run.compare(|it, now| it.observe(now, &state, monitor.source, &event));
+                }
             }
             let received_at = at.saturating_duration_since(self.shared.start);
             let input = Input::Watch { monitor, received_at, event };

@@ -4,7 +4,6 @@
 //! queues ─▶ pool ─▶ gc-workers ─▶ host ─▶ crate::send
 //! ```
 
-mod advice;
 mod host;
 mod pool;
 mod progress;

@@ -12,9 +12,9 @@ use gc_threads::ThreadError;
 use gc_workers::{jobs, queue_now, schedule};
 use log::{debug, trace, warn};
 
-use super::advice::with_account_advice;
 use super::host::block_on;
 use super::shared::Shared;
+use crate::advice::with_account_advice;
 
 /// The retry delay for delete attempts while the event loop has not yet loaded the previous leader's held cascades.
 const INHERIT_DELAY: Duration = Duration::from_secs(1);
@@ -84,6 +84,10 @@ fn work(shared: &Shared, job: Job) {
         let Some(ending) = attempt(shared, job, &item) else { return item.finish_without_retry() };
         let schedule = schedule(shared, job, &item, &ending, item.num_requeues());
         report(shared, &item, &ending, schedule.attempts);
+        if let Some(dry_run) = shared.context.metrics.sources().dry_run.get().filter(|_| job == Job::Delete) {
+            let state = shared.state();
+            dry_run.compare(|it, now| it.attempt_ended(now, &state, &item, &ending));
+        }
         match schedule.next_run {
             NextRun::Never => item.finish_ok(),
             NextRun::After(delay) => item.requeue_after(delay),

@@ -6,8 +6,8 @@ use gc_telemetry::failures::FAILURES_MIN;
 use gc_workers::Report;
 use log::{trace, warn};
 
-use super::advice::{KEEPS_COMING_BACK, with_account_advice};
 use super::shared::Shared;
+use crate::advice::{KEEPS_COMING_BACK, with_account_advice};
 
 pub(super) fn report(shared: &Shared, report: Report<'_>) {
     let recorder = &shared.context.recorder;

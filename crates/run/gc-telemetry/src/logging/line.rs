@@ -19,6 +19,26 @@ pub enum LogFormat {
     Json,
 }
 
+/// What reads standard error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reader {
+    /// A terminal with colors.
+    Terminal,
+    /// journald, which takes the priority of a line from its first characters, and removes them.
+    Journald,
+    Other,
+}
+
+impl Reader {
+    pub(super) fn of_stderr() -> Reader {
+        match (is_journald(), has_colors()) {
+            (true, _) => Reader::Journald,
+            (false, true) => Reader::Terminal,
+            (false, false) => Reader::Other,
+        }
+    }
+}
+
 /// A line of the log before it is formatted.
 pub(super) struct Line<'a> {
     pub timestamp: Timestamp,
@@ -29,11 +49,13 @@ pub(super) struct Line<'a> {
 
 impl Line<'_> {
     /// The line with its final newline.
-    pub(super) fn format(&self, format: LogFormat, has_colors: bool) -> String {
-        let (color, reset) = if has_colors { (ansi_color(self.level), "\x1b[0m") } else { ("", "") };
+    pub(super) fn format(&self, format: LogFormat, reader: Reader) -> String {
+        let priority = if reader == Reader::Journald { syslog_priority(self.level) } else { "" };
+        let (color, reset) =
+            if reader == Reader::Terminal { (ansi_color(self.level), "\x1b[0m") } else { ("", "") };
         match format {
-            LogFormat::Json => self.json() + "\n",
-            LogFormat::Text => self.text(color, reset) + "\n",
+            LogFormat::Json => format!("{priority}{}\n", self.json()),
+            LogFormat::Text => format!("{priority}{}\n", self.text(color, reset)),
         }
     }
 
@@ -67,10 +89,36 @@ pub(super) fn shortened(message: String) -> String {
 }
 
 /// Whether standard error is a terminal, and the user has not disabled colors (<https://no-color.org>).
-pub(super) fn has_colors() -> bool {
+fn has_colors() -> bool {
     let variable = |name| std::env::var_os(name).unwrap_or_default();
     let is_plain = !variable("NO_COLOR").is_empty() || variable("TERM") == "dumb";
     io::stderr().is_terminal() && !is_plain
+}
+
+/// Whether standard error is the stream that systemd names. A child of a service inherits the variable, even if its
+/// standard error is redirected.
+#[cfg(unix)]
+fn is_journald() -> bool {
+    use std::os::fd::AsFd;
+    use std::os::unix::fs::MetadataExt;
+
+    let stderr = io::stderr().as_fd().try_clone_to_owned().and_then(|it| std::fs::File::from(it).metadata());
+    let stream = stderr.map(|it| format!("{}:{}", it.dev(), it.ino()));
+    stream.is_ok_and(|stream| std::env::var("JOURNAL_STREAM") == Ok(stream))
+}
+
+#[cfg(not(unix))]
+fn is_journald() -> bool {
+    false
+}
+
+fn syslog_priority(level: Level) -> &'static str {
+    match level {
+        Level::Error => "<3>",
+        Level::Warn => "<4>",
+        Level::Info => "<6>",
+        Level::Debug | Level::Trace => "<7>",
+    }
 }
 
 fn ansi_color(level: Level) -> &'static str {

@@ -12,7 +12,7 @@ use gc_threads::lock;
 use jiff::Timestamp;
 use log::{Level, Record};
 
-use super::line::{Line, LogFormat, has_colors, shortened};
+use super::line::{Line, LogFormat, Reader, shortened};
 use super::repeats::{Key, Repeats};
 use crate::backlog::{Backlog, FLUSH_WITHIN};
 
@@ -23,7 +23,7 @@ const TARGET: &str = "gc_daemon::logging";
 #[derive(Clone)]
 pub(super) struct Output {
     format: LogFormat,
-    has_colors: bool,
+    reader: Reader,
     repeats: Arc<Mutex<Repeats>>,
     /// `None` if the `log` thread could not be started. Each thread then writes its own lines to standard error.
     backlog: Option<Arc<Backlog>>,
@@ -32,17 +32,17 @@ pub(super) struct Output {
 impl Output {
     /// Starts the thread `log`, which writes to standard error.
     pub(super) fn stderr(format: LogFormat) -> Output {
-        Output { has_colors: has_colors(), ..Output::start(format, write_stderr) }
+        Output::start(format, Reader::of_stderr(), write_stderr)
     }
 
     /// Starts the thread `log`, which passes complete lines to `write`.
-    pub(super) fn start(format: LogFormat, write: impl Fn(&[u8]) + Send + 'static) -> Output {
+    pub(super) fn start(format: LogFormat, reader: Reader, write: impl Fn(&[u8]) + Send + 'static) -> Output {
         let lost = Arc::<AtomicU64>::default();
         let backlog = Backlog::start("log", Arc::clone(&lost), move |lines: &[u8]| {
             write(lines);
-            write(take_lost_warning(&lost, format).unwrap_or_default().as_bytes());
+            write(take_lost_warning(&lost, format, reader).unwrap_or_default().as_bytes());
         });
-        Output { format, has_colors: false, repeats: Arc::default(), backlog: backlog.ok().map(Arc::new) }
+        Output { format, reader, repeats: Arc::default(), backlog: backlog.ok().map(Arc::new) }
     }
 
     /// Builds a logger with the filter of `builder` that writes to this output.
@@ -91,7 +91,7 @@ impl Output {
     }
 
     fn line(&self, level: Level, target: &str, message: &str) -> String {
-        Line { timestamp: Timestamp::now(), level, target, message }.format(self.format, self.has_colors)
+        Line { timestamp: Timestamp::now(), level, target, message }.format(self.format, self.reader)
     }
 
     fn send(&self, lines: &[u8]) {
@@ -122,11 +122,11 @@ fn write_stderr(lines: &[u8]) {
 
 /// Returns a warning with the number of dropped log lines, and resets that number. Returns `None` if no lines were
 /// dropped.
-fn take_lost_warning(lost: &AtomicU64, format: LogFormat) -> Option<String> {
+fn take_lost_warning(lost: &AtomicU64, format: LogFormat, reader: Reader) -> Option<String> {
     let count @ 1.. = lost.swap(0, Ordering::Relaxed) else { return None };
     let message = &format!("{count} lines of the log were lost: standard error was blocked");
     let line = Line { timestamp: Timestamp::now(), level: Level::Warn, target: TARGET, message };
-    Some(line.format(format, false))
+    Some(line.format(format, reader))
 }
 
 #[cfg(test)]
@@ -136,12 +136,18 @@ mod tests {
     #[test]
     fn r2_lost_log_lines_are_reported() {
         let lost = AtomicU64::new(3);
-        let json = take_lost_warning(&lost, LogFormat::Json).unwrap();
-        assert_eq!(take_lost_warning(&lost, LogFormat::Json), None, "each line is reported once");
+        let json = take_lost_warning(&lost, LogFormat::Json, Reader::Other).unwrap();
+        assert_eq!(
+            take_lost_warning(&lost, LogFormat::Json, Reader::Other),
+            None,
+            "each line is reported once"
+        );
         let value: serde_json::Value = serde_json::from_str(&json).unwrap();
         assert_eq!(value["msg"], "3 lines of the log were lost: standard error was blocked");
         assert!(
-            take_lost_warning(&3.into(), LogFormat::Text).unwrap().ends_with("standard error was blocked\n")
+            take_lost_warning(&3.into(), LogFormat::Text, Reader::Other)
+                .unwrap()
+                .ends_with("standard error was blocked\n")
         );
     }
 }

@@ -3,12 +3,13 @@ use log::{Level, LevelFilter, Log, Metadata, Record};
 use serde_json::Value;
 
 use super::line::MESSAGE_BYTES_MAX;
+use super::line::Reader;
 use super::{LogFormat, Logger, Output};
 
 /// Logs the records, and returns the lines that are written.
 fn written(rust_log: &str, verbosity: u8, records: &[(Level, &str, &str)]) -> Vec<Value> {
     let (sender, lines) = std::sync::mpsc::channel();
-    let output = Output::start(LogFormat::Json, move |lines| _ = sender.send(lines.to_vec()));
+    let output = Output::start(LogFormat::Json, Reader::Other, move |lines| _ = sender.send(lines.to_vec()));
     let logger = Logger::new(rust_log, output);
     logger.set_verbosity(verbosity);
     for (level, target, message) in records {
@@ -23,7 +24,7 @@ fn written(rust_log: &str, verbosity: u8, records: &[(Level, &str, &str)]) -> Ve
 
 /// The most detailed level of each target.
 fn levels(rust_log: &str, verbosity: u8, targets: &[&str]) -> Vec<LevelFilter> {
-    let logger = Logger::new(rust_log, Output::start(LogFormat::Text, |_| ()));
+    let logger = Logger::new(rust_log, Output::start(LogFormat::Text, Reader::Other, |_| ()));
     let max = logger.set_verbosity(verbosity);
     let level_of = |target: &&str| {
         let is_enabled =

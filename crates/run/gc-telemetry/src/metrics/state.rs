@@ -9,7 +9,6 @@ use prometheus_client::encoding::DescriptorEncoder;
 use super::page::Page;
 use crate::account::WriteAccess;
 use crate::cascades::LARGE;
-use crate::garbage::Fate;
 use crate::sources::Sources;
 
 /// Reads the current values at each scrape.
@@ -41,14 +40,15 @@ impl Collector for StateCollector {
         page.gauge("gc_permissions_missing", help, usize::from(is_denied && !self.0.health.is_dry_run()))?;
         let help = "Settings that protect data, and that differ between this standby and the leader";
         page.gauge("gc_settings_differing", help, self.0.health.safeguards().differences_len())?;
+        let help = "Objects that another client has deleted while --cascade-limit held them";
+        page.counter("gc_held_objects_deleted", help, self.0.bypassed_holds.count() as u64)?;
         page.gauge("gc_dry_run", "1 with --dry-run, else 0", usize::from(self.0.health.is_dry_run()))?;
         let help = "Objects that --dry-run would have deleted, and that nobody else has deleted yet";
-        let left = self.0.health.garbage().fates(&self.0.state).left;
-        page.gauge(
-            "gc_dry_run_garbage_objects",
-            help,
-            left.iter().filter(|it| it.fate == Fate::Stays).count(),
-        )
+        let garbage = self.0.dry_run.get().map_or(0, |dry_run| {
+            let state = lock(&self.0.state);
+            dry_run.compare(|comparison, _| comparison.garbage_len(&state))
+        });
+        page.gauge("gc_dry_run_garbage_objects", help, garbage)
     }
 }
 

@@ -1,7 +1,7 @@
 //! What a user can do about an object whose attempts keep failing. The log, `/status` and Events show this advice.
 
 /// For garbage that is created again after each deletion (D19).
-pub(super) const KEEPS_COMING_BACK: &str = "this garbage is created again after each deletion, so each further deletion \
+pub(crate) const KEEPS_COMING_BACK: &str = "this garbage is created again after each deletion, so each further deletion \
     waits for up to a second; the program that creates it must name an owner that exists, in the \
     object's namespace or cluster-scoped";
 
@@ -10,7 +10,7 @@ const PROTECTION_POLICY: &str = "'gc-daemon-protection";
 
 /// Appends advice to `error` if it comes from an admission policy or webhook. Their answers rarely say whether the
 /// account was the reason.
-pub(super) fn with_account_advice(error: &str) -> String {
+pub(crate) fn with_account_advice(error: &str) -> String {
     let is_of_webhook = error.contains("admission webhook ") && error.contains(" denied the request");
     let is_of_policy = error.contains("ValidatingAdmissionPolicy '") && !error.contains(PROTECTION_POLICY);
     if !is_of_webhook && !is_of_policy {

@@ -1,0 +1,5 @@
+//! All tests of gc-verdict.
+
+mod cases;
+mod planted;
+mod world;
