@@ -419,6 +419,23 @@ tests:
   - eval_time: 27m
     expr: *firing
 
+- name: the built-in collector is on again, and deletes a held claim
+  interval: 1m
+  input_series:
+  - *leader
+  - *scraped
+  - series: gc_observed_data_deletions_total{job="gc-daemon", instance="a", cause="owner", type="persistentvolumeclaims", over="0"}
+    values: 0x10 1x30
+  - series: gc_held_objects_deleted_total{job="gc-daemon", instance="a"}
+    values: 0x10 1x30
+  promql_expr_test:
+  - eval_time: 11m
+    expr: *firing
+    exp_samples:
+    - { labels: '{alertname="GcDaemonDataDeleted", reason="held"}', value: 1 }
+  - eval_time: 27m
+    expr: *firing
+
 - name: a dry run would have held a deletion
   interval: 1m
   input_series:

@@ -153,11 +153,17 @@ groups:
           max by (cause, type, over) (increase(gc_observed_data_deletions_total{job="gc-daemon", over=~"0|10|100"}[1h])) > 0
         )[7d:1h] offset 1h) >= 5
       )
+      * on () group_left (reason) (
+        label_replace(group(increase(gc_held_objects_deleted_total{job="gc-daemon"}[15m]) > 0), "reason", "held", "", "")
+        or on () vector(1)
+      )
     labels:
       severity: warning
     annotations:
       summary: >-
         Claims or volumes were deleted, or a deletion took namespaces or definitions along.
+        {{- if $labels.reason }} Another client has deleted objects that gc-daemon held; check that the built-in garbage
+        collector is off.{{ end }}
         Run 'kubectl gc deleted -A', on a node with --daemon=http://127.0.0.1:10262.
       runbook_url: docs/alerts.md#gcdaemondatadeleted
   # Its window is shorter than that of GcDaemonDataDeleted, so that it does not fire when that alert ends.

@@ -31,6 +31,13 @@ program_of() {
     if [[ $1 == gc-cli ]]; then echo kubectl-gc; else echo "$1"; fi
 }
 
+# Prints one line of advice for each tool that the build of the platform lacks.
+missing_for_build() {
+    [[ $system != linux ]] || command -v cargo-zigbuild > /dev/null ||
+        echo "run: pip install cargo-zigbuild==0.25.1 ziglang==0.17.1"
+    [[ -d $(rustc --print target-libdir --target "$target") ]] || echo "run: rustup target add $target"
+}
+
 platform=${1:-$(host_platform)}
 system=${platform%-*}
 packages=(gc-cli gc-daemon)

@@ -75,5 +75,8 @@ metadata:
 {{- $manual := "docs/alerts.md" }}
 {{- with .Chart.Home }}{{ $manual = printf "%s/blob/v%s/%s" . $.Chart.Version $manual }}{{ end }}
 {{- $runbookUrl := printf "runbook_url: %s#" (.Values.prometheusRule.runbookUrl | default $manual) }}
-spec: {{- .Files.Get "alerts.yaml" | replace "runbook_url: docs/alerts.md#" $runbookUrl | fromYaml | toYaml | nindent 2 }}
+{{- $spec := .Files.Get "alerts.yaml" | replace "runbook_url: docs/alerts.md#" $runbookUrl | fromYaml }}
+{{- /* An AlertmanagerConfig routes only the alerts that have its own namespace as a label. */}}
+{{- range (first $spec.groups).rules }}{{ $_ := set .labels "namespace" $.Release.Namespace }}{{ end }}
+spec: {{- toYaml $spec | nindent 2 }}
 {{- end }}
