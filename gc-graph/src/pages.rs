@@ -98,6 +98,8 @@ mod tests {
         let mut expected: Vec<usize> = (0..3 * PAGE_LEN + 5).collect();
         expected.iter().for_each(|value| pages.push(*value));
         assert!(expected.iter().all(|index| pages[*index] == *index));
+        assert!(expected.iter().all(|index| pages.get(*index) == Some(index)));
+        assert_eq!(pages.get(expected.len()), None);
         assert!(pages.capacity() <= pages.len() + pages.len() / 8);
 
         pages.retain(|value| value % 3 != 0);

@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn gaps_behind_a_starved_item_are_freed() {
-        let mut lane = Lane::default();
+        let mut lane = Lane { place: 7, ..Lane::default() };
         let mut positions = Vec::new();
         lane.push(2, &mut positions);
         lane.push(1, &mut positions);
@@ -149,5 +149,6 @@ mod tests {
             lane.remove(1 - round % 2, &mut positions);
             assert!(lane.slots.len() <= 4);
         }
+        assert_eq!(lane.place, 7);
     }
 }

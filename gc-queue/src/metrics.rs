@@ -118,4 +118,13 @@ mod tests {
         histogram.observe(Duration::from_millis(500), 3);
         assert_eq!((histogram.count(), histogram.sum_seconds()), (4, 3.0));
     }
+
+    #[test]
+    fn q3_merge_adds_counts_and_sums() {
+        let (mut first, mut second) = (Histogram::default(), Histogram::default());
+        first.observe(Duration::from_secs(2), 2);
+        second.observe(Duration::from_secs(3), 3);
+        first.merge(&second);
+        assert_eq!((first.count(), first.sum_seconds()), (5, 13.0));
+    }
 }

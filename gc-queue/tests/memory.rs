@@ -26,3 +26,20 @@ fn f3_memory_of_many_flows_returns() {
     hanging.retry();
     assert_eq!((queue.items_len(), queue.num_requeues(&0)), (1, 1));
 }
+
+/// The queue gives its remaining items other slots when the memory of a burst returns.
+#[test]
+fn f3_retries_survive_the_end_of_a_burst() {
+    let queue = Queue::new(Config { clock: Clock::Manual, ..Config::default() });
+    (0..FLOWS).for_each(|item| queue.add(item));
+    let failing = [FLOWS / 2, FLOWS - 1];
+    while let Some(guard) = queue.try_get() {
+        if failing.contains(&*guard) { guard.retry() } else { guard.finish_ok() }
+    }
+    assert_eq!(queue.metrics().waiting, 2);
+    queue.advance(Duration::from_secs(1));
+    let mut retried: Vec<u64> =
+        queue.try_get().into_iter().chain(queue.try_get()).map(|guard| *guard).collect();
+    retried.sort_unstable();
+    assert_eq!(retried, failing);
+}

@@ -197,3 +197,16 @@ fn f2_timer_lengthens_the_back_off_only_if_that_has_ended() {
         assert_eq!(queue.next_ready(now), Some(now + next_back_off));
     }
 }
+
+#[test]
+fn q2_very_slow_buckets_still_limit() {
+    let wait_after_the_burst = |interval| {
+        let mut limiter = RateLimiter::new(Limit::TokenBucket(TokenBucket::every(interval, 100)));
+        (0..100).for_each(|_| assert_eq!(limiter.when(Duration::ZERO, 0), Duration::ZERO));
+        limiter.when(Duration::ZERO, 0)
+    };
+    let year = Duration::from_secs(365 * 24 * 3600);
+    assert_eq!(wait_after_the_burst(year / 2), year / 2);
+    // A bucket is full again within a hundred years.
+    assert_eq!(wait_after_the_burst(Duration::MAX), year);
+}

@@ -52,6 +52,8 @@ const LIST: &str = "docs/dev/mutants.md";
 const CAUGHT_MIN: f64 = 0.95;
 /// The timeout of a crate's fast tests. They take a second or two, unless a mutant causes an endless loop.
 const FAST_TIMEOUT_S: &str = "20";
+/// A mutant can put an endless loop into a constant, and the compiler then never ends.
+const BUILD_TIMEOUT_S: &str = "600";
 /// The timeout of the full test run for a mutant that has survived the fast tests. The simulation takes about half a
 /// minute.
 const SLOW_TIMEOUT_S: &str = "300";
@@ -102,6 +104,7 @@ pub fn run(flags: &Mutants) -> Result<bool, String> {
 fn test(name: &str, args: &[String]) -> Result<(usize, Vec<String>), String> {
     let out = workspace::root().join("target/mutants").join(name);
     let mut fast = mutants(name, &out)?;
+    fast.args(["--build-timeout", BUILD_TIMEOUT_S]);
     fast.args(["--timeout", FAST_TIMEOUT_S]).args(args).env("PROPTEST_CASES", FAST_PROPTEST_CASES);
     finish(fast)?;
     // A mutant that makes the tests time out counts as detected.

@@ -3,8 +3,8 @@
 use expect_test::expect;
 
 use super::{apply, check};
-use crate::Effect;
 use crate::fixture::Fixture;
+use crate::{Effect, Graph, Metadata, Observation, SourceId};
 
 #[test]
 fn g1_each_uid_has_one_node() {
@@ -347,4 +347,43 @@ fn s7_restore_queues_objects_with_questionable_references() {
         Secret.v1 ns/n1 (s) rv=0
         ConfigMap.v1 ns/unseen (u) virtual
     "#]]);
+}
+
+/// Only an observed owner shows that the new name is a mistake. For any other, the new name must be looked up.
+#[test]
+fn g4_renamed_reference_to_a_virtual_owner_is_checked() {
+    let mut fixture = Fixture::new();
+    apply(&mut fixture, "cm/child @ns owners=[cm/a#u]\ncm/other @ns owners=[cm/a#u]");
+    let effects = apply(&mut fixture, "cm/child @ns rv=2 owners=[cm/b#u]");
+    assert!(effects.contains(&Effect::AttemptToDelete("child".into())), "{effects:?}");
+}
+
+/// The dependents that exist when counting begins may all be late, so nothing else would delete them.
+#[test]
+fn g8_first_change_queues_a_large_owner() {
+    let mut fixture = Fixture::new();
+    let dependents: String = (0..80).map(|i| format!("cm/{i} @ns owners=[cm/owner!]\n")).collect();
+    apply(&mut fixture, &format!("{dependents}cm/owner @ns finalizers=[foreground] deleting"));
+    assert_eq!(apply(&mut fixture, "delete cm/0 @ns"), [Effect::AttemptToDelete("owner".into())]);
+}
+
+#[test]
+fn g1_metadata_of_a_client_adds_and_removes_an_object() {
+    struct Named(&'static str);
+    impl Metadata for Named {
+        fn with_observation(
+            &self,
+            source: SourceId,
+            api_version: &str,
+            kind: &str,
+            apply: impl FnOnce(&Observation<'_>),
+        ) {
+            apply(&Observation::new(source, api_version, kind, "ns", self.0, self.0));
+        }
+    }
+    let mut graph = Graph::new();
+    graph.observe_metadata(SourceId(0), "v1", "Pod", &Named("web"), &mut Vec::new());
+    assert_eq!(graph.get(&"web".into()).unwrap().kind(), "Pod");
+    graph.delete_metadata(SourceId(0), "v1", "Pod", &Named("web"), &mut Vec::new());
+    assert!(graph.is_empty());
 }

@@ -123,3 +123,67 @@ fn g8_many_late_dependents_do_not_strand_the_owner() {
     assert_eq!(apply(&mut fixture, &late), []);
     assert_eq!(apply(&mut fixture, "delete cm/pod @ns"), [Effect::AttemptToDelete("o".into())]);
 }
+
+/// A relist can hide that an owner was deleted with Foreground again, which must delete its dependents.
+#[test]
+fn g7_relist_queues_an_owner_unless_a_dependent_will() {
+    let owner = "cm/o @ns finalizers=[foreground] deleting";
+    let is_queued = |dependents: &str, update: &str| {
+        let mut fixture = Fixture::new();
+        apply(&mut fixture, &format!("relist cm\n{owner}\nlisted cm\n{dependents}"));
+        apply(&mut fixture, update).contains(&Effect::AttemptToDelete("o".into()))
+    };
+    let (idle, terminating) = ("secret/a @ns owners=[cm/o!]", "secret/b @ns owners=[cm/o!] deleting");
+    let (update, relist) = (format!("{owner} rv=2"), format!("relist cm\n{owner} rv=2"));
+    assert!(is_queued(idle, &relist));
+    assert!(is_queued(terminating, &relist));
+    assert!(!is_queued(&format!("{idle}\n{terminating}"), &relist));
+    assert!(!is_queued(idle, &update));
+    assert!(is_queued("secret/c @ns owners=[cm/o]", &update));
+}
+
+#[test]
+fn s5_only_unfinished_lists_are_listing() {
+    let mut graph = Graph::new();
+    (0..3).for_each(|source| graph.begin_list(SourceId(source)));
+    graph.end_list(SourceId(1), &mut Vec::new());
+    assert_eq!(Vec::from_iter(graph.listing_sources()), [SourceId(0), SourceId(2)]);
+}
+
+#[test]
+fn s2_unserved_owner_has_no_finalizers() {
+    let observed = "cm/o @ns finalizers=[orphan]\nsecret/a @ns owners=[cm/o]";
+    for (change, has_finalizer) in [("", true), ("unserve cm", false)] {
+        let graph = world(&format!("{observed}\n{change}"));
+        assert_eq!(graph.get_by_text("o").unwrap().has_policy_finalizer(), has_finalizer);
+    }
+}
+
+#[test]
+fn s2_unserved_owner_is_not_orphaning() {
+    let graph = world("cm/o @ns finalizers=[orphan] deleting\nsecret/a @ns owners=[cm/o]\nunserve cm");
+    assert!(!graph.get_by_text("o").unwrap().is_orphaning());
+}
+
+/// A recording that begins during a list restores which objects the list has shown.
+#[test]
+fn s5_unlisted_objects_are_known_and_can_be_restored() {
+    for earlier_lists in 0..2 {
+        let lists = "relist cm\nlisted cm\n".repeat(earlier_lists);
+        let objects = "cm/a @ns owners=[secret/virtual]\ncm/b @ns";
+        let mut graph = world(&format!("{lists}{objects}\ncm/c @ns\nrelist cm\n{objects}"));
+        let source = graph.get_by_text("a").unwrap().source().unwrap();
+        let unlisted = |graph: &Graph| Vec::from_iter(graph.unlisted(source).map(|it| it.name().to_owned()));
+        assert_eq!(graph.was_listed(source), earlier_lists > 0);
+        assert_eq!(unlisted(&graph), ["c"]);
+        for uid in ["b", "c", "virtual"] {
+            graph.restore_unlisted(&uid.into());
+        }
+        graph.check_invariants().unwrap();
+        assert_eq!(unlisted(&graph), ["b", "c"]);
+        graph.end_list(source, &mut Vec::new());
+        assert_eq!(Vec::from_iter(graph.nodes_of_kind("v1", "ConfigMap").map(|it| it.name())), ["a"]);
+        let owners = graph.get_by_text("a").unwrap().named_owners().map(|(owner, _)| owner);
+        assert_eq!(Vec::from_iter(owners), [["v1", "Secret", "virtual"]]);
+    }
+}
