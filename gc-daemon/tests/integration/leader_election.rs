@@ -153,7 +153,7 @@ fn r3_server_without_leases_is_reported() {
     world.daemon.wait_for_log_count("collecting nothing until this instance is the leader", 1);
     world.until("/status names the flag", |world| {
         let (_, page) = world.daemon.page("/status");
-        page.contains("nothing is collected") && page.contains("--leader-elect=false")
+        page.contains("knows of no leader") && page.contains("--leader-elect=false")
     });
     assert_eq!(world.daemon.log_count("collecting: "), 0);
     assert!(world.show().contains("cm/a"));
