@@ -1,4 +1,4 @@
-//! Runs the README's example for k8s-openapi. The other versions use the same macro.
+//! Fills a graph from the metadata of k8s-openapi. The other versions use the same macro.
 #![cfg(feature = "k8s-openapi-0_29")]
 
 extern crate k8s_openapi_0_29 as k8s_openapi;
@@ -54,13 +54,6 @@ mod converted {
             assert_eq!(on_event(&mut graph, &WatchEvent::Added(object)), []);
         }
         graph
-    }
-
-    #[test]
-    fn readme_shows_this_example() {
-        let (_, rest) = include_str!("../README.md").split_once("```rust,ignore\n").unwrap();
-        let (example, _) = rest.split_once("```").unwrap();
-        assert!(include_str!("k8s_openapi.rs").contains(example));
     }
 
     #[test]

@@ -87,7 +87,7 @@ pub(crate) fn can_continue(snapshot: &Value, claim: &Value, receiver_uid: &str) 
         && !Snapshot::new(snapshot).has_error()
 }
 
-/// The merge patch after which no snapshot of the whole `claim` [can continue](can_continue). It has both preconditions.
+/// The merge patch after which no snapshot of the whole `claim` can continue. It has both preconditions.
 /// Send it before the application is created, because the run can be interrupted right afterwards.
 pub fn handover_patch(claim: &Value) -> Option<Value> {
     receiver_of(claim)?;

@@ -30,7 +30,7 @@ pub struct Facts {
     /// The UIDs of the claims whose namespace or owner, or the owner of one of whose pods, is not known to stay.
     pub endangered_claims: BTreeSet<String>,
     /// The namespaces in which a custom resource may be terminating. Needed only where a disk
-    /// [was kept from an operator](Disk::was_kept_from_operator).
+    /// was kept from an operator.
     pub cleaning_namespaces: BTreeSet<String>,
     /// The namespaces that exist, and are not terminating.
     pub staying_namespaces: BTreeSet<String>,
