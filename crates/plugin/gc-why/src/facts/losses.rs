@@ -35,7 +35,7 @@ pub struct Losses {
     pub unlisted: Vec<String>,
 }
 
-/// A [`gc_assess::Loss`] or a [`gc_assess::Pruning`] that can be stored.
+/// A `Loss` or a `Pruning` of gc-assess that can be stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Loss {
