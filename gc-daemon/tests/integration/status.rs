@@ -47,7 +47,13 @@ fn r2c_refusal_stays_listed_after_others_have_deleted_the_object() {
     world.delete("cm/owner @ns", "Background");
     world.until("both are refused", |world| section(world, "refusedResources")["count"] == 2);
     world.delete("secret/a @ns", "Background");
+    // This later Secret is refused at first and then deleted, which must not hide the refusal of the other.
+    world.load("secret/later @ns owners=[cm/nobody#u]");
+    let is_refused = |world: &World| world.count(Method::Delete, "/api/v1/namespaces/ns/secrets/later") > 1;
+    world.until("the later Secret is refused", is_refused);
     world.no_more_faults();
+    world.becomes(&[]);
+    world.settle();
     world.until("only Secrets are listed", |world| section(world, "refusedResources")["count"] == 1);
     assert_eq!(section(&world, "refusedResources")["items"][0]["name"], "secrets");
     assert!(first_message(&world, "refusedResources").contains("admit gc-daemon's too"));

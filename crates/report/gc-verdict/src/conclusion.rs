@@ -121,7 +121,8 @@ fn gaps_of_process(conditions: &Conditions, would_have_deleted: usize) -> Vec<St
 
 fn gaps_of_objects(remaining: &[Remaining<'_>], provisional: &[Judgment], now: Duration) -> Vec<String> {
     let mut undecided = Vec::new();
-    let (mut recent, mut in_backlog) = (0, 0);
+    let mut recent = 0;
+    let mut in_backlog = 0;
     for object in remaining {
         match object.decision {
             Decision::Failed(reason) | Decision::Postponed(reason) => undecided.push((object.node, reason)),

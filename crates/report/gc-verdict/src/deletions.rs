@@ -67,6 +67,7 @@ pub(crate) struct Deletions {
     pub undecided: usize,
 }
 
+/// When an owner stopped keeping its dependents, or a namespace or CRD began to terminate.
 #[derive(Clone, Copy, Debug)]
 struct Departure {
     seen_at: Duration,
@@ -106,7 +107,8 @@ impl Seen<'_> {
 impl Deletions {
     /// Records the facts by which the deletions of other objects are judged.
     pub(crate) fn observe_departure(&mut self, now: Duration, seen: &Seen<'_>) {
-        let (uid, departure) = (Uid::new(seen.meta.uid), Departure { seen_at: now, version: seen.version() });
+        let uid = Uid::new(seen.meta.uid);
+        let departure = Departure { seen_at: now, version: seen.version() };
         let ApiResource { kind, group, .. } = &**seen.resource;
         if seen.meta.namespace.is_empty()
             && let Some(Stake::Namespace | Stake::Definition) = Stake::of(kind, group, [])
@@ -234,7 +236,7 @@ impl Deletions {
         let is_orphaned = owners.iter().any(|(owner, _)| state.is_uid_orphaned(owner, &object.namespace));
         match deletion.protection.or(is_orphaned.then_some(Protection::Orphaned)) {
             Some(protection) => Judgment::WouldHaveLeft(protection),
-            // Only an attempt counts a cascade, and others were faster.
+            // Others were faster than the attempt that would have checked whether the limit holds this object.
             None if state.has_cascade_limit() => Judgment::Undecided,
             None => Judgment::NoDifference,
         }

@@ -135,7 +135,8 @@ impl World {
         let mut meta = if verb == "put" {
             let owner = option("owner=").map(|owner| {
                 let (short, name) = owner.split_once('/').unwrap();
-                let (api_version, kind) = (option("version=").unwrap_or("v1").into(), resource(short).1.kind);
+                let api_version = option("version=").unwrap_or("v1").into();
+                let kind = resource(short).1.kind;
                 OwnerReference {
                     api_version,
                     kind,
@@ -186,7 +187,8 @@ impl World {
     }
 
     fn attempt(&mut self, uid: &Uid) {
-        let (mut attempt, mut reply) = (DeleteAttempt::new(uid.clone()), None);
+        let mut attempt = DeleteAttempt::new(uid.clone());
+        let mut reply = None;
         let outcome = loop {
             reply = Some(match attempt.step(&mut self.state, self.now, reply) {
                 Step::Done(outcome) => break outcome,

@@ -26,7 +26,8 @@ pub(crate) fn report_request(
         Request::Delete { uid, .. } if is_of_collector => Some(uid),
         _ => None,
     };
-    let (metrics, sources) = (&context.metrics, context.metrics.sources());
+    let metrics = &context.metrics;
+    let sources = metrics.sources();
     if let Some(uid) = watched_deletion {
         metrics.watch_lag.delete_sent(uid, Instant::now());
     }

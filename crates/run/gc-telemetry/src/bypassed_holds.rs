@@ -1,4 +1,4 @@
-//! Reports held objects that another client has deleted. That is how a second garbage collector shows (R5).
+//! Reports held objects that another client has deleted. This is the sign that a second garbage collector runs (R5).
 
 use std::sync::Mutex;
 

@@ -46,8 +46,12 @@ struct Waiting {
 
 impl ObservedDeletions {
     pub(crate) fn new(bypassed_holds: Arc<BypassedHolds>) -> ObservedDeletions {
-        let (waiting, tally, is_standby) = Default::default();
-        ObservedDeletions { waiting, tally, is_standby, bypassed_holds }
+        ObservedDeletions {
+            waiting: Mutex::default(),
+            tally: Mutex::default(),
+            is_standby: AtomicBool::default(),
+            bypassed_holds,
+        }
     }
 
     /// Records whether another instance leads. That instance logs the same deletions.

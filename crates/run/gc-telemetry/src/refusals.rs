@@ -12,10 +12,17 @@ use gc_threads::lock;
 
 use crate::problems::{NAMED_MAX, Problem, Problems, current_time};
 
-/// The last refusal for each resource. It stays until a write to the same object succeeds, because a policy can select
-/// objects by any of their fields.
+/// The last refusal for each resource. A write that succeeds says nothing about other objects, because a policy can
+/// select objects by any of their fields. So it removes an entry only if no other object was refused.
 #[derive(Debug, Default)]
-pub struct Refusals(Mutex<BTreeMap<String, (Target, Problem)>>);
+pub struct Refusals(Mutex<BTreeMap<String, Refusal>>);
+
+#[derive(Debug)]
+struct Refusal {
+    /// `None` if writes to several objects were refused.
+    only_object: Option<Target>,
+    problem: Problem,
+}
 
 impl Refusals {
     /// Records the reply to a request. `with_advice` adds advice to the message of a refusal.
@@ -26,24 +33,26 @@ impl Refusals {
             (Request::Patch { .. }, Reply::Refused(error)) => ("patch", error),
             (Request::Delete { target, .. }, Reply::Deleted)
             | (Request::Patch { target, .. }, Reply::Object(_)) => {
-                return lock(&self.0).retain(|_, (refused, _)| refused != target);
+                return lock(&self.0).retain(|_, refusal| refusal.only_object.as_ref() != Some(target));
             }
             _ => return,
         };
-        let (target, mut refusals) = (request.target(), lock(&self.0));
+        let target = request.target();
         let resource = target.resource.to_string();
-        let since = refusals.remove(&resource).map_or_else(current_time, |(_, before)| before.since);
+        let mut refusals = lock(&self.0);
+        let before = refusals.remove(&resource);
         if refusals.len() < NAMED_MAX {
+            let is_only_object = before.as_ref().is_none_or(|it| it.only_object.as_ref() == Some(target));
+            let since = before.map_or_else(current_time, |it| it.problem.since);
             let message = format!("cannot {verb} {}: {}", shorten(&target.to_string()), with_advice(error));
-            refusals.insert(
-                resource.clone(),
-                (target.clone(), Problem { since, ..Problem::of(&resource, message) }),
-            );
+            let problem = Problem { since, ..Problem::of(&resource, message) };
+            refusals
+                .insert(resource, Refusal { only_object: is_only_object.then(|| target.clone()), problem });
         }
     }
 
     pub(crate) fn problems(&self) -> Problems {
         let refusals = lock(&self.0);
-        Problems::new(refusals.len(), refusals.values().map(|(_, problem)| problem.clone()))
+        Problems::new(refusals.len(), refusals.values().map(|refusal| refusal.problem.clone()))
     }
 }

@@ -100,8 +100,7 @@ impl Status {
         let dry_run = sources.health.is_dry_run();
         let mut account = sources.health.account().clone();
         if !health.not_ready.is_empty() && account.write_access == Some(WriteAccess::Allowed) {
-            let message =
-                "this account had all of them at the last check, but this instance is not ready now";
+            let message = "unknown, because this instance is not ready; at the last check, none was missing";
             account.write_access = Some(WriteAccess::Unknown(message.into()));
         }
         let large_cascades = large_cascades(sources);
@@ -157,7 +156,7 @@ impl Status {
 
 fn unserved(objects: &[Node<'_>]) -> String {
     let names = list_names(objects, objects.len(), UNSERVED_NAMES_MAX);
-    format!("until it is served, gc-daemon deletes no object that depends on it: {names}")
+    format!("these objects stay until this kind is served: {names}")
 }
 
 fn large_cascades(sources: &Sources) -> Problems {
