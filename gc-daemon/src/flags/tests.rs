@@ -236,6 +236,8 @@ fn r7_flags_that_contradict_each_other_are_refused() {
         --controllers=*,-volcano-gc-controller --controllers=volcano-gc-controller: --controllers: contains both volcano-gc-controller and -volcano-gc-controller; remove one
         --ttl-allowed-resources namespaces: has no effect without --ttl-config; set that, too
         --gc-ignored-resources customresourcedefinitions.apiextensions.k8s.io: cannot be ignored, because its objects define which resources exist; remove it
+        --dry-run-for=1m --dry-run=false: --dry-run-for: needs garbage-collector-controller in --controllers, and contradicts --dry-run=false
+        --dry-run-for=1m --controllers=pv-protection: --dry-run-for: needs garbage-collector-controller in --controllers, and contradicts --dry-run=false
         --kube-api-qps 0.0001: must be a number from 0.1 to 10000, or 0 for no limit
     "#]]);
 }

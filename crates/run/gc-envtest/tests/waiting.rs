@@ -77,6 +77,18 @@ fn living_objects_are_explained_by_their_owners() {
 }
 
 #[test]
+fn owner_of_an_unserved_version_is_explained() {
+    let (world, collector) = start("cm/other @a");
+    let owners = json!([{"apiVersion": "v1beta1", "kind": "ConfigMap", "name": "gone", "uid": "u"}]);
+    let old = json!({"metadata": {"name": "old", "ownerReferences": owners}});
+    world.0.with(|server| {
+        server.handle(Timestamp::now(), &Request::post("/api/v1/namespaces/a/configmaps", &old))
+    });
+    let error = error_of(&collector, &world.get("/api/v1/namespaces/a/configmaps/old"));
+    assert!(error.contains("gc-daemon only if it was running when the owner was deleted"), "{error}");
+}
+
+#[test]
 fn terminating_owner_is_explained_by_its_dependent() {
     let (world, collector) =
         start("cm/owner @a\ncm/child @a owners=[cm/owner!] finalizers=[example.com/hold]");
