@@ -31,7 +31,7 @@ jobs:
           - steps: kind
           - steps: kine
           - steps: kubernetes-1-34
-          - steps: kubernetes-1-36
+          - steps: kubernetes-1-37
           - steps: mutants
           - steps: deny
     uses: ./.github/workflows/steps.yaml

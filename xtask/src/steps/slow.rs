@@ -108,7 +108,7 @@ pub(super) fn scheduled() -> Vec<Step> {
             .needs(&["tools", "build"]),
         with_servers("kine", "--storage kine"),
         with_servers("kubernetes-1-34", "--kubernetes 1.34"),
-        with_servers("kubernetes-1-36", "--kubernetes 1.36"),
+        with_servers("kubernetes-1-37", "--kubernetes 1.37"),
         Step::new("all-worlds", &[&format!("{SIMULATE} --small-worlds all")])
             .needs(&["optimized"]),
         Step::new("soak", &["cargo xtask soak"]),

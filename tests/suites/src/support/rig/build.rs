@@ -20,8 +20,9 @@ use crate::support::process::{Process, is_installed, output, tied};
 
 /// The patch release that is built for each minor version. `docs/compatibility.md` has the test results for these
 /// releases.
-const RELEASES: [&str; 6] = ["v1.29.4", "v1.32.3", "v1.34.4", "v1.35.4", "v1.36.3", DEFAULT_RELEASE];
-pub const DEFAULT_RELEASE: &str = "v1.37.3";
+const RELEASES: [&str; 7] =
+    ["v1.29.4", "v1.32.3", "v1.34.4", "v1.35.4", "v1.36.3", "v1.37.3", DEFAULT_RELEASE];
+pub const DEFAULT_RELEASE: &str = "v1.38.0";
 const KUBERNETES: &str = "k8s.io/kubernetes";
 const KINE_VERSION: &str = "v0.17.6";
 const PROVISIONER_LIBRARY: &str = "sigs.k8s.io/sig-storage-lib-external-provisioner/v13@v13.0.0";
@@ -43,7 +44,7 @@ const E2E_GO: &str = include_str!("../../../go/e2e/main_test.go");
 const BUILD_DEADLINE: Duration = Duration::from_secs(60 * 60);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
 
-/// A Kubernetes release, for example `v1.37.3`.
+/// A Kubernetes release, for example `v1.38.0`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Release(String);
 
@@ -124,14 +125,14 @@ impl Program {
 /// Locates the binaries for one release of Kubernetes and one storage backend.
 #[derive(Clone, Debug)]
 pub struct Binaries {
-    /// For example `v1.37.3`.
+    /// For example `v1.38.0`.
     pub version: String,
     /// Where kube-apiserver stores objects.
     pub storage: Storage,
 }
 
 impl Binaries {
-    /// The directory of this release, for example `target/rig/v1.37.3`.
+    /// The directory of this release, for example `target/rig/v1.38.0`.
     pub fn dir(&self) -> PathBuf {
         self.module(Program::KubeApiserver).dir()
     }
@@ -216,7 +217,7 @@ impl Binaries {
     }
 }
 
-/// For example 37 for `v1.37.3`.
+/// For example 38 for `v1.38.0`.
 pub fn minor_version(version: &str) -> u32 {
     version.split('.').nth(1).and_then(|minor| minor.parse().ok()).unwrap_or_default()
 }
@@ -280,7 +281,7 @@ struct Module<'v> {
 }
 
 impl Module<'_> {
-    /// The build directory, for example `target/rig/v1.37.3` for Kubernetes or `target/rig/kine-v0.17.6` for kine.
+    /// The build directory, for example `target/rig/v1.38.0` for Kubernetes or `target/rig/kine-v0.17.6` for kine.
     fn dir(&self) -> PathBuf {
         let name = self.path.rsplit('/').next().filter(|name| *name != "kubernetes");
         rig_dir().join(name.map_or_else(|| self.version.into(), |name| format!("{name}-{}", self.version)))
@@ -330,7 +331,7 @@ impl Module<'_> {
     }
 
     /// Rewrites `go.mod` to use the published versions of the staging modules, such as client-go, instead of local
-    /// directories. For Kubernetes v1.37.3, their version is v0.37.3. The `require` lines get this version too, not
+    /// directories. For Kubernetes v1.38.0, their version is v0.38.0. The `require` lines get this version too, not
     /// only the `replace` lines, so that the tests of `contrib/gctest` can reuse the compiled packages in Go's build
     /// cache.
     fn go_mod(&self, original: &str) -> String {
@@ -414,7 +415,7 @@ fn version_stamp(version: &str) -> Result<String> {
 /// The flags that choose the servers of the rig.
 #[derive(clap::Args, Clone, Debug, Default)]
 pub struct Servers {
-    /// The Kubernetes version: 1.29, 1.32, 1.34, 1.35, 1.36, 1.37 (the default), or a full version such as 1.36.1
+    /// The Kubernetes version: 1.29, 1.32, 1.34, 1.35, 1.36, 1.37, 1.38 (the default), or a full version such as 1.36.1
     #[arg(long, value_name = "VERSION")]
     pub kubernetes: Option<Release>,
     /// Where kube-apiserver stores objects; etcd is the default
