@@ -27,11 +27,11 @@ const KUBERNETES: &str = "k8s.io/kubernetes";
 const KINE_VERSION: &str = "v0.17.6";
 const PROVISIONER_LIBRARY: &str = "sigs.k8s.io/sig-storage-lib-external-provisioner/v13@v13.0.0";
 const SNAPSHOTTER: Module<'_> =
-    Module { path: "github.com/kubernetes-csi/external-snapshotter/v8", version: "v8.6.0" };
+    Module { path: "github.com/kubernetes-csi/external-snapshotter/v8", version: "v8.7.1" };
 const SNAPSHOT_CLIENT: Module<'_> =
-    Module { path: "github.com/kubernetes-csi/external-snapshotter/client/v8", version: SNAPSHOTTER.version };
+    Module { path: "github.com/kubernetes-csi/external-snapshotter/client/v8", version: "v8.7.0" };
 const CSI_LIBRARY: Module<'_> =
-    Module { path: "github.com/kubernetes-csi/csi-lib-utils", version: "v0.24.0" };
+    Module { path: "github.com/kubernetes-csi/csi-lib-utils", version: "v0.26.0" };
 /// The only dependency of snapshot-controller and its libraries that Kubernetes does not pin.
 const AUTOMAXPROCS: &str = "go.uber.org/automaxprocs@v1.6.0";
 
@@ -115,9 +115,7 @@ impl Program {
             Program::Kubectl => "k8s.io/kubernetes/cmd/kubectl",
             Program::E2eTest => "./e2e",
             Program::Provisioner => "./provisioner",
-            Program::SnapshotController => {
-                "github.com/kubernetes-csi/external-snapshotter/v8/cmd/snapshot-controller"
-            }
+            Program::SnapshotController => "./snapshot-controller",
         }
     }
 }
@@ -173,6 +171,7 @@ impl Binaries {
             }
             output("go mod edit", go(&source, &["mod", "edit", "-require", AUTOMAXPROCS]))?;
             self.copy_snapshot_definitions(&source)?;
+            write_snapshot_controller(&source)?;
         }
         let verb: &[&str] = if program == Program::E2eTest {
             write(&source.join("e2e/main_test.go"), E2E_GO)?;
@@ -215,6 +214,13 @@ impl Binaries {
         };
         Module { path: KUBERNETES, version }
     }
+}
+
+/// Copies the program of snapshot-controller. It imports a function that Kubernetes 1.38 has moved to another package.
+fn write_snapshot_controller(source: &Path) -> Result<()> {
+    let original = read(&SNAPSHOTTER.download(source)?.join("cmd/snapshot-controller/main.go"))?;
+    let program = original.replace("k8s.io/apiserver/pkg/server\"", "k8s.io/apiserver/pkg/server/signals\"");
+    write(&source.join("snapshot-controller/main.go"), &program)
 }
 
 /// For example 38 for `v1.38.0`.
