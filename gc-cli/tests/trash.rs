@@ -160,7 +160,7 @@ fn x10_unreadable_entry_costs_only_itself() {
 #[test]
 fn x10_format_1_is_restored() {
     let lab = Lab::new("ns/later");
-    let stored = concat!(env!("CARGO_MANIFEST_DIR"), "/../crates/run/gc-trash-store/tests/format-1");
+    let stored = concat!(env!("CARGO_MANIFEST_DIR"), "/../extras/trash/gc-trash-store/tests/format-1");
     let output = lab.undo(&format!("secret/key -n later --trash {stored} --trash-key {stored}/test-key"));
     let secret = lab.front.with(|server| server.object("secrets", "later", "key"));
     assert_eq!(secret.expect(&output)["data"]["password"], "aHVudGVyMg==");
@@ -169,7 +169,7 @@ fn x10_format_1_is_restored() {
 #[test]
 fn x10_key_from_powershell_opens_the_trash() {
     let lab = Lab::new("ns/later");
-    let stored = concat!(env!("CARGO_MANIFEST_DIR"), "/../crates/run/gc-trash-store/tests/format-1");
+    let stored = concat!(env!("CARGO_MANIFEST_DIR"), "/../extras/trash/gc-trash-store/tests/format-1");
     let key = fs::read_to_string(format!("{stored}/test-key")).unwrap();
     let utf16: Vec<u8> = format!("\u{feff}{key}\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect();
     let file = tempfile::NamedTempFile::new().unwrap();

@@ -33,8 +33,8 @@ pub fn edited(
 /// The first file of each crate that is edited.
 const ROOTS: [&str; 4] = [
     "gc-core/src/lib.rs",
-    "crates/decide/gc-fair/src/lib.rs",
-    "crates/run/gc-workers/src/lib.rs",
+    "gc-core/crates/gc-fair/src/lib.rs",
+    "run/gc-workers/src/lib.rs",
     "gc-client/src/lib.rs",
 ];
 

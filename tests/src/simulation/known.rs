@@ -77,7 +77,7 @@ const OWNER_CACHE: &str = "gc-core/src/state/owner_cache.rs";
 const CHANGES: &str = "gc-core/src/state/changes.rs";
 const REPLIES: &str = "gc-core/src/state/replies.rs";
 const GRAPH_BUILDER: &str = "gc-core/src/watches/graph_builder.rs";
-const WORKER: &str = "crates/run/gc-workers/src/delete.rs";
+const WORKER: &str = "run/gc-workers/src/delete.rs";
 const MONITORS: &str = "gc-core/src/watches/monitors.rs";
 
 /// All injected bugs. The simulation must find each of them, as evidence that it would also find new bugs.

@@ -55,7 +55,7 @@ fn has_writer(code: &str) -> bool {
 }
 
 fn can_write(source: &Source) -> bool {
-    let calls_send = source.path.starts_with("crates/run/gc-controllers")
+    let calls_send = source.path.starts_with("run/gc-controllers")
         && source.imports.contains(&Import::Module(vec!["send".to_owned()]));
     calls_send || product_lines(&read(&source.path)).iter().any(|line| has_writer(line.code))
 }

@@ -75,13 +75,13 @@ fn modules_form_no_import_circle() {
 
 #[test]
 fn folders_of_gc_restore_import_only_downwards() {
-    let readme = read("crates/plugin/gc-restore/README.md");
+    let readme = read("gc-cli/decide/gc-restore/README.md");
     let folders: Vec<&str> =
         readme.lines().filter_map(|row| row.strip_prefix("| `")?.split('`').next()).collect();
     assert!(4 < folders.len(), "the table of folders is not where this test looks for it");
     // The files beside the folders are below all of them.
     let level = |module: &[String]| folders.iter().position(|it| module.first().is_some_and(|own| own == it));
-    for (from, file, imports) in library("crates/plugin/gc-restore").imports() {
+    for (from, file, imports) in library("gc-cli/decide/gc-restore").imports() {
         for import in imports {
             let Import::Module(to) = import else { continue };
             let is_upwards = level(&to).is_some_and(|target| target < level(from).unwrap_or(folders.len()));

@@ -89,7 +89,7 @@ fn cli_reads_through_one_module() {
 
 #[test]
 fn reusable_crates_have_no_internal_dependencies() {
-    for name in ["gc-graph", "gc-queue", "crates/decide/gc-owners"] {
+    for name in ["gc-graph", "gc-queue", "gc-core/crates/gc-owners"] {
         let manifest = read(format!("{name}/Cargo.toml"));
         let ours: Vec<_> = dependencies(&manifest, "dev-dependencies")
             .into_iter()
@@ -406,7 +406,7 @@ fn r10c_chart_has_the_current_version() {
 
 /// The names of all time series in the snapshot of gc-daemon's metrics, including the series of each histogram.
 fn time_series() -> BTreeSet<String> {
-    let page = read("crates/run/gc-telemetry/tests/metrics.prometheus.txt");
+    let page = read("run/gc-telemetry/tests/metrics.prometheus.txt");
     let types = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));
     types
         .flat_map(|(name, kind)| {

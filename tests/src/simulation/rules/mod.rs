@@ -16,12 +16,12 @@ pub struct Rule {
     pub(super) edit: Edit,
 }
 
-const BREAKER: &str = "crates/decide/gc-fair/src/breaker.rs";
-const BULKHEADS: &str = "crates/decide/gc-fair/src/bulkheads.rs";
-const RETRIES: &str = "crates/decide/gc-fair/src/failed_attempts.rs";
-const SCHEDULER: &str = "crates/decide/gc-fair/src/scheduler.rs";
-const WRITES: &str = "crates/decide/gc-fair/src/write_bulkhead.rs";
-const ORPHAN: &str = "crates/run/gc-workers/src/orphan.rs";
+const BREAKER: &str = "gc-core/crates/gc-fair/src/breaker.rs";
+const BULKHEADS: &str = "gc-core/crates/gc-fair/src/bulkheads.rs";
+const RETRIES: &str = "gc-core/crates/gc-fair/src/failed_attempts.rs";
+const SCHEDULER: &str = "gc-core/crates/gc-fair/src/scheduler.rs";
+const WRITES: &str = "gc-core/crates/gc-fair/src/write_bulkhead.rs";
+const ORPHAN: &str = "run/gc-workers/src/orphan.rs";
 const SEATS: &str = "gc-client/src/limits/seats.rs";
 
 /// The expression `old` becomes `new`.

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
     use expect_test::{Expect, expect};
 
-    const README: &str = include_str!("../../../../../docs/ttl.md");
+    const README: &str = include_str!("../../../../docs/ttl.md");
 
     #[test]
     fn t1_examples_in_the_documentation_are_valid() {
