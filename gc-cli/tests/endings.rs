@@ -84,7 +84,7 @@ fn x10_late_patch_by_hand_is_a_doubt() {
             "spec": {"persistentVolumeReclaimPolicy": "Retain"},
             "status": {"phase": "Released", "lastPhaseTransitionTime": "2020-01-01T00:00:05Z"},
         });
-        assert_eq!(gc_loss::volume::Volume::new(&volume).was_retained_late(), is_late);
+        assert_eq!(gc_volumes::Volume::new(&volume).was_retained_late(), is_late);
     }
 }
 

@@ -1,8 +1,8 @@
 //! What the plugin says about volumes in the trash, and how it brings them back.
 
 use expect_test::expect;
-use gc_loss::volume::{Change, Countdown, Record, Volume};
 use gc_tests::sim::{ApiServer, Effect, FaultRule, Method, Timestamp};
+use gc_volumes::{Change, Countdown, Record, Volume};
 use serde_json::{Value, json};
 
 use crate::storage::{CLAIMS, Site, VOLUMES, delete, finalize, patch, path};

@@ -24,7 +24,7 @@ pub struct Mutants {
 }
 
 /// The crates in which a bug can delete the wrong object or leave garbage behind, with their folders.
-const CRATES: [(&str, &str); 20] = [
+const CRATES: [(&str, &str); 21] = [
     ("gc-queue", "gc-queue"),
     ("gc-api", "gc-api"),
     ("gc-election", "gc-core/crates/gc-election"),
@@ -41,6 +41,7 @@ const CRATES: [(&str, &str); 20] = [
     ("gc-restore", "gc-cli/decide/gc-restore"),
     ("gc-undo", "gc-cli/decide/gc-undo"),
     ("gc-loss", "gc-core/crates/gc-loss"),
+    ("gc-volumes", "extras/shared/gc-volumes"),
     ("gc-trash", "extras/trash/gc-trash"),
     ("gc-retain", "extras/trash/gc-retain"),
     ("gc-core", "gc-core"),

@@ -7,7 +7,7 @@ use gc_api::{CLAIM_FINALIZER, ObjectExt, VOLUME_FINALIZER};
 use gc_explain::Cause;
 use gc_graph::Uid;
 use gc_inventory::FoundCause;
-use gc_loss::volume::{ClaimRef, Volume};
+use gc_volumes::{ClaimRef, Volume};
 use gc_why_client::{ClaimUsers, users_of_claims};
 
 use crate::cluster::{ClusterView, map_in_parallel};

@@ -14,8 +14,8 @@ use std::collections::BTreeSet;
 use gc_api::Propagation;
 use gc_assess::{Assessment, Effect, Facts, Question};
 use gc_graph::{Graph, Uid};
-use gc_loss::volume::Volume;
 use gc_uninstall::Deletion;
+use gc_volumes::Volume;
 
 pub(crate) use self::consequences::Consequences;
 pub(crate) use self::print::{loss_names, write_losses};

@@ -6,8 +6,8 @@ use gc_api::is_built_in;
 use gc_assess::{Claim, Loss, Pruning, Unseen};
 use gc_explain::FinalizerEntry;
 use gc_graph::{Node, Uid, group_of};
-use gc_loss::volume::RETAIN_WARNING;
 use gc_loss::{Class, Rule};
+use gc_volumes::RETAIN_WARNING;
 
 use super::consequences::{Consequences, is_volume_or_claim};
 use crate::cluster::{Cluster, ClusterView};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use gc_api::Target;
 use gc_client::{ApiResource, Error};
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::cluster::Cluster;

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::Reference;
 use gc_assess::{Loss, Pruning, Remedy};
 use gc_graph::{Uid, group_of};
-use gc_loss::volume::Volume;
 use gc_print::Command;
+use gc_volumes::Volume;
 
 use crate::cluster::ClusterView;
 use crate::output::report::Report;

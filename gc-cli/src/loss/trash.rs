@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_assess::Assessment;
 use gc_graph::Uid;
-use gc_loss::volume::{Doubt, Mark, POLICY_NAME, Reclaim, Volume};
-use gc_loss::{has_manifest, matches};
+use gc_loss::matches;
+use gc_volumes::has_manifest;
+use gc_volumes::{Doubt, Mark, POLICY_NAME, Reclaim, Volume};
 
 use super::Reads;
 use crate::cluster::{Cluster, ClusterView};

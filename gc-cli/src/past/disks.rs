@@ -2,10 +2,10 @@
 
 use gc_graph::Uid;
 use gc_journal::journal::{DeletedVolume, Disk, Risk, Volumes};
-use gc_loss::volume::{Advice, RETAIN_WARNING, Volume};
 use gc_print::Command;
 use gc_undo::disk_state::Stakes;
 use gc_undo::{History, Record};
+use gc_volumes::{Advice, RETAIN_WARNING, Volume};
 
 use crate::cluster::Cluster;
 use crate::output::report::Report;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use gc_api::Reference;
-use gc_loss::volume::Volume;
 use gc_print::{Command, age};
 use gc_undo::{Deletion, Gap, History, Period, Record};
+use gc_volumes::Volume;
 use serde_json::{Value, json};
 
 use super::sources::Sources;

@@ -12,9 +12,9 @@ use std::sync::Arc;
 use gc_api::{ObjectExt, Target, shell_word};
 use gc_client::ApiResource;
 use gc_graph::Uid;
-use gc_loss::volume::keys;
 use gc_print::{Block, Command, Document};
 use gc_restore::file;
+use gc_volumes::keys;
 use serde_json::Value;
 
 use self::tracker::{Entry, server_version};

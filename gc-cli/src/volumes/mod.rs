@@ -1,4 +1,4 @@
-//! The requests about volumes that several commands send. `gc_loss::volume` decides what they contain.
+//! The requests about volumes that several commands send. `gc_volumes` decides what they contain.
 
 mod contents;
 mod groups;
@@ -13,9 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::json::Json;
 use gc_api::{ObjectExt, Reference};
 use gc_client::{Error, ListQuery};
-use gc_loss::volume::{DiskLoss, Phase, Volume, is_denied_by_trash};
 use gc_print::{Command, age};
 use gc_restore::waiting_siblings;
+use gc_volumes::{DiskLoss, Phase, Volume, is_denied_by_trash};
 use serde_json::Value;
 
 pub(crate) use self::mounting_pods::MountingPods;

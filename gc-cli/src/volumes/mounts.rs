@@ -5,9 +5,9 @@ use std::sync::OnceLock;
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::Advice;
 use gc_print::Command;
 use gc_restore::unmount::{Caution, Mounted, Namespace, Plan, Step, is_in_rollout, may_scale_to_zero};
+use gc_volumes::Advice;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Lookup, SharedReads, map_in_parallel};

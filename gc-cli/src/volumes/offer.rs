@@ -7,10 +7,10 @@ use gc_api::{ObjectExt, Target};
 use gc_claims::Snapshot;
 use gc_client::ApiResource;
 use gc_fence::rescue;
-use gc_loss::volume::{self, Fate, Volume};
 use gc_restore::snapshots::GROUP;
 use gc_threads::lock;
 use gc_undo::Record;
+use gc_volumes::{Fate, Volume};
 use serde_json::Value;
 
 use super::{PatchError, contents, disk_loss, groups, name_claims_of, patch_volume};
@@ -175,7 +175,7 @@ impl Change for Retain {
         let exposed =
             name_claims_of(volumes.iter().filter(|volume| volume.is_exposed_despite_retain()), out.style);
         if !exposed.is_empty() {
-            out.lines("", &format!("Create no claim in place of {exposed}: {}.", volume::RETAIN_WARNING));
+            out.lines("", &format!("Create no claim in place of {exposed}: {}.", gc_volumes::RETAIN_WARNING));
         }
         Ok(())
     }

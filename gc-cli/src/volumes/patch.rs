@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gc_api::Target;
 use gc_client::Error;
-use gc_loss::volume::is_stored;
+use gc_volumes::is_stored;
 use serde_json::Value;
 
 use crate::driver::Sender;
@@ -25,7 +25,7 @@ pub(crate) enum PatchError {
     Failed(Error),
 }
 
-/// Sends a patch of `gc_loss::volume`, and returns the stored volume if that has what the patch asked for.
+/// Sends a patch of `gc_volumes`, and returns the stored volume if that has what the patch asked for.
 ///
 /// Sending it again is safe: it names the resourceVersion, so it conflicts if an unanswered attempt was stored.
 pub(crate) fn patch_volume(sender: &Sender, target: &Target, patch: &Value) -> Result<Value, PatchError> {

@@ -128,7 +128,7 @@ pub(super) fn scheduled() -> Vec<Step> {
             &[
                 "cargo install --locked --debug --root target/tools cargo-mutants@27.1.0",
                 "cargo xtask mutants --crate gc-retain",
-                "cargo xtask mutants --crate gc-loss -- --file '**/volume/*.rs'",
+                "cargo xtask mutants --crate gc-volumes",
             ],
         ),
         Step::new(

@@ -71,7 +71,7 @@ impl Listing {
     fn add_users_of_volumes(&mut self, server: &Server<'_>) {
         for volume in self.terminating("PersistentVolume") {
             let Answer::Objects(read) = server.get("persistentvolumes", "", &volume.name) else { continue };
-            let claim = read.first().and_then(gc_loss::volume::bound_claim);
+            let claim = read.first().and_then(gc_volumes::bound_claim);
             if let Some(claim) =
                 claim.filter(|it| self.inventory.graph().get(it).is_some_and(|it| !it.is_virtual()))
             {

@@ -3,7 +3,7 @@
 use gc_api::ObjectExt;
 use gc_api::json::text;
 use gc_loss::scratch::Exemptions;
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 /// With `true`, the volume of this claim is kept although the flags exempt it or omit its class. It is no

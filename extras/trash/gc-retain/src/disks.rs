@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gc_loss::volume::{Disk, Volume};
+use gc_volumes::{Disk, Volume};
 
 /// How long a list can be used, like the garbage collector's proofs. Volumes that are due together share one list.
 const VALID_FOR: Duration = Duration::from_secs(5);

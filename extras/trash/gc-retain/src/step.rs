@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use gc_api::ObjectExt;
-use gc_loss::has_manifest;
-use gc_loss::volume::{
+use gc_volumes::has_manifest;
+use gc_volumes::{
     Change, Countdown, Doubt, Evidence, Mark, Phase, Problem, Reclaim, Record, StorageClass, Volume,
     placeholder_reason,
 };

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Doubt, Evidence, Reclaim, StorageClass, Volume};
+use gc_volumes::{Doubt, Evidence, Reclaim, StorageClass, Volume};
 use serde_json::Value;
 
 use crate::settings::Settings;
@@ -61,7 +61,7 @@ impl Survey {
     /// Records a volume, if it has a claim with which a provisioner would destroy it.
     pub fn add_volume(&mut self, volume: &Volume<'_>) {
         let is_at_stake = volume.policy == Reclaim::Delete && volume.goes_with_claim();
-        if !is_at_stake || gc_loss::has_manifest(volume.object) {
+        if !is_at_stake || gc_volumes::has_manifest(volume.object) {
             self.volumes.remove(volume.name);
             return;
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use gc_api::quantity;
-use gc_loss::volume::{Countdown, Phase, Reclaim, Volume};
+use gc_volumes::{Countdown, Phase, Reclaim, Volume};
 
 /// The volumes that are marked or kept, by name.
 #[derive(Debug, Default)]

@@ -1,7 +1,7 @@
 //! Which volumes are kept, and what becomes of those that were marked with other settings.
 
-use gc_loss::volume::{Fate, Mark, Problem, Volume, keys};
 use gc_retain::Survey;
+use gc_volumes::{Fate, Mark, Problem, Volume, keys};
 use serde_json::{Value, json};
 
 use crate::cluster::START_S;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gc_loss::volume::{Advice, Change, Volume};
+use gc_volumes::{Advice, Change, Volume};
 use proptest::prelude::*;
 use serde_json::json;
 

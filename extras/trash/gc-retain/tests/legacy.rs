@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use gc_loss::volume::{Advice, Fate, Mark, Problem, Volume};
 use gc_retain::{ClaimState, Reading, Sharing, Step, Worth, next_step};
+use gc_volumes::{Advice, Fate, Mark, Problem, Volume};
 use serde_json::{Value, json};
 
 use crate::cluster::{START_S, disk_of, policy_of, text};

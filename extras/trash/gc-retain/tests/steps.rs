@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use gc_loss::volume::{Change, Problem, keys};
 use gc_retain::{ClaimState, Reading, Sharing, Step, Surroundings, Tracker, Worth, next_step};
+use gc_volumes::{Change, Problem, keys};
 use serde_json::{Value, json};
 
 use crate::cases::{bound, in_trash, volume};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use gc_loss::scratch::Exemptions;
-use gc_loss::volume::{Change, Problem, Reclaim, Volume};
 use gc_retain::{ClaimState, Disks, Reading, Settings, Step, Surroundings, Tracker, next_step};
+use gc_volumes::{Change, Problem, Reclaim, Volume};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, START_S, disk_of, text};

@@ -2,7 +2,7 @@
 
 use gc_graph::Uid;
 use gc_loss::claim_uid_of_volume;
-use gc_loss::volume::{Change, Reclaim, Volume};
+use gc_volumes::{Change, Reclaim, Volume};
 use serde_json::{Value, json};
 
 use crate::world::{World, object, owned_by, with};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::keys;
+use gc_volumes::keys;
 use jiff::Timestamp;
 use serde_json::Value;
 

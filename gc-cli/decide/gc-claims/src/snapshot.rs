@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::keys;
+use gc_volumes::keys;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

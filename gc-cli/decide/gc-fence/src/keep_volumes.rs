@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
 use gc_graph::{Graph, Node};
-use gc_loss::volume::{Change, Phase, Volume, bound_claim, keys, placeholder_reason};
-use gc_loss::{is_ephemeral_claim, managed_reason};
+use gc_loss::is_ephemeral_claim;
+use gc_volumes::managed_reason;
+use gc_volumes::{Change, Phase, Volume, bound_claim, keys, placeholder_reason};
 use serde_json::Value;
 
 use crate::marks::{Mark, Marks};

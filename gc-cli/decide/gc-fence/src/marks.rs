@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::keys;
+use gc_volumes::keys;
 use serde_json::{Value, json};
 
 /// The ID of the mark of a rescue. Earlier builds take it for that of another deletion, and leave the volume retained.

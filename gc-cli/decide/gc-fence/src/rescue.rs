@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::{Change, Reclaim, Volume, keys};
+use gc_volumes::{Change, Reclaim, Volume, keys};
 use serde_json::Value;
 
 use crate::marks::{Mark, Marks};

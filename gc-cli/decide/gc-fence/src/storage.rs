@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_graph::Uid;
-use gc_loss::volume::bound_claim;
+use gc_volumes::bound_claim;
 use serde_json::Value;
 
 /// Whole objects. The volumes must be read before the claims, so that a patch fails if a claim has gone in between.

@@ -201,5 +201,5 @@ fn protected_volume_leaves_the_trash() {
     json_patch::merge(&mut storage.volumes[0], &in_trash);
     assert_eq!(raise(&fence("1"), storage), 1);
     storage.volumes[0]["metadata"]["labels"] = json!({});
-    assert_eq!(gc_loss::volume::Volume::new(&storage.volumes[0]).policy, gc_loss::volume::Reclaim::Retain);
+    assert_eq!(gc_volumes::Volume::new(&storage.volumes[0]).policy, gc_volumes::Reclaim::Retain);
 }

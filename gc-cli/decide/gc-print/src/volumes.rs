@@ -1,6 +1,6 @@
 //! The commands that change volumes. gc-loss knows their patches.
 
-use gc_loss::volume::{Advice, Volume};
+use gc_volumes::{Advice, Volume};
 
 use crate::command::Command;
 

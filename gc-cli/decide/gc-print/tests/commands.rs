@@ -1,7 +1,7 @@
 //! Commands as lines for a shell.
 
-use gc_loss::volume::Advice;
 use gc_print::{Command, Renderer};
+use gc_volumes::Advice;
 
 fn prod() -> Renderer {
     Renderer::new("kubectl cascade").with_flag("context", "prod").with_flag("server", "")

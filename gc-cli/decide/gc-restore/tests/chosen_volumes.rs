@@ -1,7 +1,7 @@
 //! Which volumes `restore pv/NAME` accepts.
 
-use gc_loss::volume::ClaimRef;
 use gc_restore::{ChoiceError, check_chosen_volumes};
+use gc_volumes::ClaimRef;
 use serde_json::{Value, json};
 
 /// A released volume that a rescue has retained. Its disk has the name of the volume.

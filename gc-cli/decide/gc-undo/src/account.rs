@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 
 use crate::deletion::Deletion;
 use crate::history::History;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, is_built_in};
-use gc_loss::volume::{Reclaim, Volume};
+use gc_volumes::{Reclaim, Volume};
 use serde_json::Value;
 
 use crate::findings::Gap;

@@ -6,7 +6,7 @@ use gc_claims::VolumeClaim;
 use gc_graph::{Coordinate, Uid};
 pub use gc_journal::journal::DiskState;
 use gc_journal::journal::{DeletedVolume, Fate, Volumes};
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 
 use crate::history::History;
 use crate::record::Record;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_loss::managed_reason;
-use gc_loss::volume::{Volume, placeholder_reason};
+use gc_volumes::managed_reason;
+use gc_volumes::{Volume, placeholder_reason};
 use serde_json::Value;
 
 use crate::record::Record;

@@ -3,7 +3,7 @@
 use gc_api::{ObjectExt, Reference};
 use gc_deployers::helm::Release;
 use gc_graph::group_of;
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 /// A *leader* takes a *follower* along if both have the same link.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use gc_api::{ObjectExt, ObjectId, Reference, is_built_in, is_stub};
 use gc_deployers::helm::Release;
-use gc_loss::volume::{Volume, keys};
+use gc_volumes::{Volume, keys};
 use serde_json::{Value, json};
 
 use crate::link::{self, Link, Owner};

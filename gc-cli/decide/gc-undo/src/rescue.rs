@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_claims::{Blocker, Content, Copies, CopyFate, WantedSnapshot};
-use gc_loss::volume::{Phase, Volume};
+use gc_volumes::{Phase, Volume};
 use jiff::Timestamp;
 use serde_json::Value;
 

@@ -2,10 +2,10 @@
 
 use gc_graph::{Coordinate, Uid};
 use gc_journal::journal::{DeletedVolume, Disk, DiskState, Fate, Risk, Volumes};
-use gc_loss::volume::Volume;
 use gc_undo::disk_state::Stakes;
 use gc_undo::disks::{Release, companions};
 use gc_undo::{History, Replay, Selection};
+use gc_volumes::Volume;
 use serde_json::{Value, json};
 
 fn volume(policy: &str, claim_uid: &str) -> Value {

@@ -4,7 +4,7 @@
 //! done, [`add`] turns both into evidence.
 
 use gc_api::{ObjectId, is_built_in};
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::diagnosis::{Diagnosis, Verdict, View};

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use gc_assess::{Loss, Pruning, Remedy};
-use gc_loss::volume::{Advice, Volume};
 use gc_print::Command;
 use gc_uninstall::checks::includable;
+use gc_volumes::{Advice, Volume};
 
 use super::Flags;
 use super::keep_volumes::cannot_keep;

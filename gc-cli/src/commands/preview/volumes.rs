@@ -5,8 +5,8 @@ use std::ops::ControlFlow;
 
 use gc_client::Fields;
 use gc_graph::Uid;
-use gc_loss::volume::Volume;
 use gc_uninstall::{Index, references};
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::cluster::ClusterView;

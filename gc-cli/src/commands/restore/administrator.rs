@@ -2,9 +2,9 @@
 
 use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
-use gc_loss::volume::Advice;
 use gc_print::Command;
 use gc_restore::Restore;
+use gc_volumes::Advice;
 use serde_json::Value;
 
 use super::again::Arguments;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::{Phase, Volume};
 use gc_restore::{ChoiceError, check_chosen_volumes, claim_for};
+use gc_volumes::{Phase, Volume};
 use serde_json::Value;
 
 use crate::cluster::Cluster;

@@ -2,10 +2,10 @@
 
 use gc_api::ObjectExt;
 use gc_client::Error;
-use gc_loss::volume::{Advice, Volume};
 use gc_print::Command;
 use gc_restore::leftovers::{self, ClaimRead, Verdict, new_namespaces};
 use gc_restore::{Entry, Write};
+use gc_volumes::{Advice, Volume};
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Lookup, map_in_parallel};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
-use gc_loss::volume::Volume;
 use gc_print::Command;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use super::plan::Plan;

@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex};
 
 use gc_api::{ObjectExt, Target};
 use gc_client::{ApiResource, Error};
-use gc_loss::volume::Volume;
 use gc_restore::{Answer, Need, Preparation, Prepared, Release, waits_for_controller};
 use gc_threads::lock;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use super::read::{read_each, request_error};

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use gc_api::ObjectExt;
-use gc_loss::volume::Volume;
 use gc_print::Command;
 use gc_undo::disks::Storage;
 use gc_undo::{Deletion, History, Intent, ListFiles, NoChoice, Record, Selection, parse_choice};
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use super::{Session, not_found};

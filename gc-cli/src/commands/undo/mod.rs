@@ -15,9 +15,9 @@ mod terminating;
 use std::collections::BTreeSet;
 use std::thread;
 
-use gc_loss::volume::Volume;
 use gc_threads::Task;
 use gc_undo::{Answer, Read, Record, Step, Undo};
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use self::choose::ListedFiles;

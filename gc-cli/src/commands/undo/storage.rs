@@ -1,11 +1,11 @@
 //! Looks at the volumes before anything else.
 
 use gc_client::ListQuery;
-use gc_loss::volume::{Advice, Volume};
 use gc_print::Command;
 use gc_restore::snapshots::GROUP;
 use gc_undo::disks::LeftOut;
 use gc_undo::{LiveStorage, Record, Selection, Undo};
+use gc_volumes::{Advice, Volume};
 use serde_json::Value;
 
 use crate::cluster::{Cluster, both, map_in_parallel};

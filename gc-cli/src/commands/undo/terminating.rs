@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
-use gc_loss::volume::{ClaimRef, Volume};
 use gc_restore::unmount::Mounted;
 use gc_undo::Record;
 use gc_undo::disks::{Release, companions, surviving_pods};
+use gc_volumes::{ClaimRef, Volume};
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Lookup, map_in_parallel};

@@ -5,9 +5,9 @@ use std::cell::OnceCell;
 use gc_api::{CLAIM_FINALIZER, ObjectExt, Target, VOLUME_FINALIZER};
 use gc_claims::{ClaimPhase, VolumeClaim};
 use gc_client::ListQuery;
-use gc_loss::volume::{Volume, keys};
 use gc_print::Command;
 use gc_undo::Record;
+use gc_volumes::{Volume, keys};
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Lookup, map_in_parallel};

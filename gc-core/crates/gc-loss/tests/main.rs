@@ -1,6 +1,4 @@
 //! All tests of gc-loss.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
-mod reuse;
 mod rules;
-mod volume;

@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use gc_client::Error;
-use gc_loss::volume::{Reclaim, Volume, is_denied_by_trash};
 use gc_threads::lock;
+use gc_volumes::{Reclaim, Volume, is_denied_by_trash};
 use log::{info, warn};
 
 use super::RetentionController;

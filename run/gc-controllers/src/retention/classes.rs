@@ -4,9 +4,9 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use gc_client::{Fields, MetaRef, ReflectorOptions, WatchEvent};
-use gc_loss::volume::Volume;
 use gc_retain::{ClassReport, Survey};
 use gc_threads::{ThreadError, lock};
+use gc_volumes::Volume;
 use log::{Level, log};
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! Tells people what has happened to a volume: in the log, in Events and in `/status`.
 
 use gc_graph::{Coordinate, Uid};
-use gc_loss::volume::{Change, Problem, RETAIN_WARNING, REUSE_WARNING, Volume};
+use gc_volumes::{Change, Problem, RETAIN_WARNING, REUSE_WARNING, Volume};
 use log::{debug, info, warn};
 
 use super::RetentionController;

@@ -5,8 +5,8 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use gc_client::{Fields, MetaRef, ReflectorOptions, WatchEvent};
-use gc_loss::volume::{Problem, Reclaim, Volume, keys};
 use gc_threads::{ThreadError, lock};
+use gc_volumes::{Problem, Reclaim, Volume, keys};
 use serde_json::{Value, json};
 
 use super::RetentionController;

@@ -7,9 +7,9 @@ use gc_api::{ObjectExt, Propagation, Reply, Request, Target, parse_object};
 use gc_client::{ApiResource, Error, ListQuery};
 use gc_core::Reason;
 use gc_graph::Uid;
-use gc_loss::volume::{Change, Reclaim, Volume};
 use gc_retain::{ClaimState, Disks, Reading, Sharing, Step, Surroundings, next_step};
 use gc_threads::lock;
+use gc_volumes::{Change, Reclaim, Volume};
 use log::{Level, log};
 use serde_json::Value;
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use gc_client::{ApiResource, Client, ListQuery};
 use gc_journal::journal::Volumes;
-use gc_loss::volume::{DiskLoss, DriverObject, Phase, Volume};
 use gc_threads::lock;
+use gc_volumes::{DiskLoss, DriverObject, Phase, Volume};
 use serde_json::{Value, json};
 
 use crate::pages::Pages;

@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_graph::Uid;
-use gc_loss::volume::{self, DiskLoss, Volume, keys};
+use gc_volumes::{DiskLoss, Volume, keys};
 use hashbrown::HashMap;
 use serde::Serialize;
 
@@ -100,7 +100,7 @@ impl Volumes {
         let volumes = live.unwrap_or_default();
         let by_uid: HashMap<Uid, &Volume<'_>> = volumes.iter().map(|it| (Uid::new(it.uid), it)).collect();
         let expiring = volumes.iter().filter(|volume| volume.can_expire());
-        let expiring: Vec<(volume::Disk, &str)> =
+        let expiring: Vec<(gc_volumes::Disk, &str)> =
             expiring.filter_map(|it| Some((it.disk()?, it.name))).collect();
         let mut disks = Vec::new();
         for item in self.items.iter().cloned() {

@@ -4,7 +4,7 @@ use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_graph::{Coordinate, Uid};
 use gc_loss::claim_uid_of_volume;
-use gc_loss::volume::{Phase, Volume};
+use gc_volumes::{Phase, Volume};
 use hashbrown::{HashMap, HashSet};
 use jiff::Timestamp;
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::ObjectExt;
 use gc_graph::Uid;
 use gc_loss::Class;
-use gc_loss::volume::{Reclaim, Volume, bound_claim};
+use gc_volumes::{Reclaim, Volume, bound_claim};
 use serde_json::Value;
 
 use super::Walk;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::{ObjectExt, Reference};
 use gc_graph::{Node, group_of};
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use super::Walk;

@@ -1,7 +1,7 @@
 //! Volumes whose reclaim policy comes from Git or a chart. Retain lasts only until that is applied again.
 
 use gc_graph::Node;
-use gc_loss::managed_reason;
+use gc_volumes::managed_reason;
 
 use super::Walk;
 use super::volumes::volume_loss;

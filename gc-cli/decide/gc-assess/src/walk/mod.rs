@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::ObjectExt;
 use gc_graph::{Node, Uid, group_of};
 use gc_loss::Rule;
-use gc_loss::volume::{POLICY_NAME, bound_claim};
+use gc_volumes::{POLICY_NAME, bound_claim};
 use serde_json::Value;
 
 use crate::assessment::{Assessment, Effect, Loss, Route};

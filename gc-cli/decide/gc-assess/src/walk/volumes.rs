@@ -4,8 +4,9 @@ use gc_api::json::text;
 use gc_api::{ObjectExt, Reference, claims_of};
 use gc_claims::VolumeClaim;
 use gc_graph::{Node, group_of};
-use gc_loss::volume::{Evidence, Reclaim, Volume, bound_claim, placeholder_reason};
-use gc_loss::{BACKENDS, Class, is_ephemeral_claim};
+use gc_loss::{Class, is_ephemeral_claim};
+use gc_volumes::BACKENDS;
+use gc_volumes::{Evidence, Reclaim, Volume, bound_claim, placeholder_reason};
 use serde_json::Value;
 
 use super::Walk;

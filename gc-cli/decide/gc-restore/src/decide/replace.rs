@@ -4,8 +4,8 @@
 
 use gc_api::{CLAIM_FINALIZER, ObjectExt, Target};
 use gc_fence::rescue;
-use gc_loss::managed_reason;
-use gc_loss::volume::{Doubt, Volume, placeholder_reason};
+use gc_volumes::managed_reason;
+use gc_volumes::{Doubt, Volume, placeholder_reason};
 use serde_json::Value;
 
 use crate::decide::findings::{Exchange, Irreplaceable};

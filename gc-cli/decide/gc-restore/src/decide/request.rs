@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_fence::rescue;
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::decide::status::{self, Status};

@@ -4,7 +4,7 @@
 use gc_api::ObjectExt;
 use gc_api::json::text;
 use gc_claims::VolumeClaim;
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::decide::compare::{Differences, absent_fields, changed_ids, compare};

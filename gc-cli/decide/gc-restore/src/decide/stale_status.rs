@@ -2,7 +2,7 @@
 //! operator erase the commits of the later one.
 
 use gc_api::ObjectExt;
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::decide::findings::StatusFinding;

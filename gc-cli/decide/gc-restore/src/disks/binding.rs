@@ -3,7 +3,7 @@
 use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
 use gc_fence::rescue;
-use gc_loss::volume::{Doubt, Reclaim, Volume, keys};
+use gc_volumes::{Doubt, Reclaim, Volume, keys};
 use serde_json::Value;
 
 use crate::disks::findings::{DiskFinding, Loss, Reuse};

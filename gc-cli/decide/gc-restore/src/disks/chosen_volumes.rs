@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::{ClaimRef, Phase, Volume};
+use gc_volumes::{ClaimRef, Phase, Volume};
 use serde_json::Value;
 
 use crate::disks::earlier_volumes::waiting_siblings;

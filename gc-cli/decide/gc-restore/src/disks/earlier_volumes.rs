@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use gc_api::json::{Json, items, text};
 use gc_api::{ObjectExt, quantity};
 use gc_claims::VolumeClaim;
-use gc_loss::volume::{Phase, Volume};
+use gc_volumes::{Phase, Volume};
 use serde_json::Value;
 
 use crate::disks::binding::wiped;

@@ -1,6 +1,6 @@
 //! What the rules about disks find. The key of a variant is that of the volume, unless it has another name.
 
-use gc_loss::volume::{DiskLoss, Fate, Volume};
+use gc_volumes::{DiskLoss, Fate, Volume};
 use jiff::Timestamp;
 use serde_json::Value;
 

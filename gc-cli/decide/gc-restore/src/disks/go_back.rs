@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_claims::{Content, VolumeClaim};
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::{Value, json};
 
 use crate::disks::findings::{GoBackRefusal, SnapshotSource};

@@ -3,7 +3,7 @@
 use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_claims::{Content, Snapshot};
-use gc_loss::volume::keys;
+use gc_volumes::keys;
 use serde_json::{Value, json};
 
 use crate::disks::snapshots::copy_of;

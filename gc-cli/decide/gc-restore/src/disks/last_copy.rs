@@ -3,7 +3,7 @@
 use gc_api::ObjectExt;
 use gc_api::json::Json;
 use gc_claims::{Content, Copies, Snapshot, StoredCopy, VolumeClaim, WantedSnapshot};
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 
 use crate::disks::binding::wiped;
 use crate::disks::findings::DiskFinding;

@@ -2,8 +2,8 @@
 
 use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
-use gc_loss::volume::Volume;
 use gc_undo::disk_state::DiskState;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::disks::binding::{rebinds, wiped};

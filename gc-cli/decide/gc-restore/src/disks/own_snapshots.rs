@@ -3,7 +3,7 @@
 
 use gc_api::ObjectExt;
 use gc_claims::{Copies, CopyFate, Snapshot, WantedSnapshot};
-use gc_loss::volume::keys;
+use gc_volumes::keys;
 use serde_json::{Value, json};
 
 use crate::disks::import::{content_for_copy, import_name};

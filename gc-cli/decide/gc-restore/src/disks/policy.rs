@@ -3,7 +3,7 @@
 
 use gc_api::ObjectExt;
 use gc_fence::Marks;
-use gc_loss::volume::{Phase, Volume, keys};
+use gc_volumes::{Phase, Volume, keys};
 use serde_json::Value;
 
 use crate::disks::findings::{PolicyFinding, Retention};

@@ -7,7 +7,7 @@ use gc_api::ObjectExt;
 use gc_api::json::items;
 use gc_claims::{Snapshot, VolumeClaim};
 use gc_fence::rescue;
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::disks::findings::SnapshotFault;

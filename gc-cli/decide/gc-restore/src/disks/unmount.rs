@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::json::Json;
 use gc_api::stateful_set::deletes_scaled_claims;
 use gc_api::{ObjectExt, claims_of};
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 /// What the decisions ask about one namespace.

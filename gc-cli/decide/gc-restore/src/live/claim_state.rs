@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
-use gc_loss::volume::{Phase, Volume};
+use gc_volumes::{Phase, Volume};
 use serde_json::Value;
 
 use crate::key::Key;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gc_api::{ApiResource, Target};
 use gc_graph::group_of;
-use gc_loss::volume::{DiskLoss, Volume};
+use gc_volumes::{DiskLoss, Volume};
 use serde_json::Value;
 
 use crate::key::{Key, Kind};

@@ -1,6 +1,6 @@
 //! What a look at the cluster finds: why an object is left out, what becomes of its owners, and who may delete it again.
 
-use gc_loss::volume::{DiskLoss, Volume};
+use gc_volumes::{DiskLoss, Volume};
 
 use crate::key::Key;
 use crate::live::cluster::RequestError;

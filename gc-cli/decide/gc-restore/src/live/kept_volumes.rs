@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_claims::Snapshot;
-use gc_loss::volume::{Reclaim, Volume, keys};
+use gc_volumes::{Reclaim, Volume, keys};
 use serde_json::Value;
 
 use crate::key::{Key, NAMESPACE, SNAPSHOT_CONTENT, VOLUME};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::json::Json;
 use gc_api::{Derived, ObjectExt};
 use gc_claims::{Blocker, Copies, CopyFate, Snapshot};
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::key::{

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use gc_api::ObjectExt;
 use gc_api::json::text;
 use gc_claims::VolumeClaim;
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::key::{CLAIM, Key, VOLUME, is_custom};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::{ApiResource, ObjectExt, Reference, Target};
 use gc_claims::VolumeClaim;
-use gc_loss::volume::{DiskLoss, Volume};
+use gc_volumes::{DiskLoss, Volume};
 use serde_json::Value;
 
 use super::{Restore, key_of};

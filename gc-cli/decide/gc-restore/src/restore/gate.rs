@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use super::{Entry, Handover, Restore, Step};

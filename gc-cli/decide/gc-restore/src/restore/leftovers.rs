@@ -3,7 +3,7 @@
 
 use gc_api::{ObjectExt, Target};
 use gc_claims::VolumeClaim;
-use gc_loss::volume::{Phase, Volume};
+use gc_volumes::{Phase, Volume};
 use serde_json::Value;
 
 use super::report::Entry;

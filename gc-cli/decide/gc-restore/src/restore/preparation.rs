@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::{ApiResource, ObjectExt, is_built_in};
 use gc_claims::VolumeClaim;
-use gc_loss::volume::{Phase, Volume};
+use gc_volumes::{Phase, Volume};
 use serde_json::Value;
 
 use super::gate::Gate;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::{ApiResource, Reference, Target};
-use gc_loss::volume::DiskLoss;
+use gc_volumes::DiskLoss;
 use serde_json::Value;
 
 use crate::key::Key;

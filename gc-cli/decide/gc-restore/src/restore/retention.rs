@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_claims::Snapshot;
-use gc_loss::volume::Volume;
 use gc_undo::disks::needs_retain_for_restore;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use super::Restore;

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
 use gc_fence::Marks;
-use gc_loss::volume::{Volume, keys};
+use gc_volumes::{Volume, keys};
 use serde_json::Value;
 
 use super::Restore;

@@ -7,7 +7,7 @@ use gc_api::{ApiResource, ObjectExt};
 use gc_claims::VolumeClaim;
 use gc_deployers::helm::Release;
 use gc_fence::Marks;
-use gc_loss::volume::keys;
+use gc_volumes::keys;
 use serde_json::{Value, json};
 
 use crate::key::{API_SERVICE, DEFINITION, Key, Kind, NAMESPACE, is_custom, kind_of};

@@ -2,7 +2,7 @@
 
 use gc_api::json::{items, text};
 use gc_api::{FOREGROUND_FINALIZER, ORPHAN_FINALIZER, ObjectExt};
-use gc_loss::volume::{Mark, Volume, keys};
+use gc_volumes::{Mark, Volume, keys};
 use serde_json::{Value, json};
 
 use crate::key::{

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::ObjectExt;
 use gc_api::json::{items, text};
 use gc_claims::{ClaimSource, Snapshot, VolumeClaim, WantedSnapshot};
-use gc_loss::volume::Volume;
 use gc_loss::{Class, Rule};
 use gc_uninstall::references::required_by_pods;
+use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::key::{CLAIM, Key, SNAPSHOT, SNAPSHOT_CONTENT, STATEFUL_SET, VOLUME, is_custom};

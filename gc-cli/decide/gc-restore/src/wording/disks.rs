@@ -1,7 +1,7 @@
 //! What becomes of the disk of a claim.
 
-use gc_loss::volume::{Advice, Fate};
 use gc_print::Command;
+use gc_volumes::{Advice, Fate};
 use serde_json::Value;
 
 use super::application_name;

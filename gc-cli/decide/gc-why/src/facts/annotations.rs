@@ -1,7 +1,7 @@
 //! The annotations that rules read. Any other can have a password, such as a hook's command or a proxy's configuration,
 //! so it never becomes a fact. A rule that reads another annotation needs an entry here, or in the table of vendors.
 
-use gc_loss::volume::keys;
+use gc_volumes::keys;
 use serde_json::{Map, Value};
 
 use crate::vendors::{Habit, habits, known};

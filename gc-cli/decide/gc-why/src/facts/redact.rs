@@ -3,7 +3,7 @@
 
 use gc_api::is_built_in;
 use gc_api::json::Json;
-use gc_loss::volume::Volume;
+use gc_volumes::Volume;
 use serde_json::{Map, Value, json};
 
 use super::kind::Kind;

@@ -2,7 +2,7 @@
 
 use gc_api::ObjectId;
 use gc_core::cascades::HeldCascade;
-use gc_loss::volume::Fate;
+use gc_volumes::Fate;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Cause {

@@ -2,7 +2,7 @@
 
 use gc_api::ObjectId;
 use gc_explain::FinalizerEntry;
-use gc_loss::volume::Fate;
+use gc_volumes::Fate;
 
 use super::cause::{Cause, Operation};
 use super::price::{Destruction, When};

@@ -1,7 +1,7 @@
 //! The kinds of steps that an answer advises.
 
 use gc_api::{ObjectId, Propagation};
-use gc_loss::volume::Advice;
+use gc_volumes::Advice;
 use serde_json::Value;
 
 use super::price::Price;

@@ -3,7 +3,7 @@
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, claims_of};
 use gc_claims::{ClaimPhase, VolumeClaim};
-use gc_loss::volume::{Phase, Volume};
+use gc_volumes::{Phase, Volume};
 
 use crate::facts::Facts;
 use crate::finding::{Cause, Evidence, Finding};

@@ -6,7 +6,7 @@ use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
 use gc_claims::VolumeClaim;
 use gc_graph::Uid;
-use gc_loss::volume::bound_claim;
+use gc_volumes::bound_claim;
 use serde_json::Value;
 
 use crate::Outlook;

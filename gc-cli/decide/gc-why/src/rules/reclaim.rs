@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId};
-use gc_loss::volume::{Phase, Reclaim, Volume};
+use gc_volumes::{Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use super::faults;

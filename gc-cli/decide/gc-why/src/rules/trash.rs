@@ -3,7 +3,7 @@
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, VOLUME_FINALIZER};
 use gc_claims::{ClaimPhase, VolumeClaim};
-use gc_loss::volume::{
+use gc_volumes::{
     self, Advice, Disk, DiskLoss, DriverObject, Fate, PROVISIONER_FINALIZERS, Phase, Problem, RETAIN_WARNING,
     Reclaim, Volume,
 };

@@ -4,8 +4,8 @@ use std::borrow::Borrow;
 
 use gc_api::ObjectId;
 pub use gc_api::shell_word;
-use gc_loss::volume::Advice;
 use gc_print::{Command, Renderer};
+use gc_volumes::Advice;
 use serde_json::json;
 
 /// How to print a diagnosis.

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectId;
 use gc_api::list_names;
-use gc_loss::volume::Volume;
 use gc_print::Command;
+use gc_volumes::Volume;
 use serde_json::{Value, json};
 
 use super::command::{self, Style};

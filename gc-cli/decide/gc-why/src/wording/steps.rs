@@ -3,8 +3,8 @@
 use gc_api::json::format_time;
 use gc_api::stateful_set::WAKE_ANNOTATION;
 use gc_api::{ObjectId, Propagation};
-use gc_loss::volume::REUSE_WARNING;
 use gc_print::Command;
+use gc_volumes::REUSE_WARNING;
 use serde_json::json;
 
 use super::command::{self, shell_word};

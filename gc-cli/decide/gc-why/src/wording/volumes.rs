@@ -1,8 +1,8 @@
 //! One command for the volumes of several answers.
 
 use gc_api::ObjectId;
-use gc_loss::volume::Advice;
 use gc_print::Command;
+use gc_volumes::Advice;
 
 use super::command;
 use crate::diagnosis::Diagnosis;

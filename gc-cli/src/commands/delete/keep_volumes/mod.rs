@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use gc_api::{ObjectExt, Target};
 use gc_fence::{KeepVolumes, Obstacle, Pair, Reach, Review, Storage, is_custom};
-use gc_loss::volume::{Reclaim, Volume};
 use gc_threads::lock;
+use gc_volumes::{Reclaim, Volume};
 use serde_json::{Value, json};
 
 use self::finalizers::Exposed;

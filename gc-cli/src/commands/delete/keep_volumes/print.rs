@@ -6,7 +6,7 @@ use gc_api::ObjectExt;
 use gc_api::json::text;
 use gc_fence::{KeepVolumes, Marks, Outcome, Pair, Reach, Storage};
 use gc_graph::Uid;
-use gc_loss::volume::{Reclaim, Volume};
+use gc_volumes::{Reclaim, Volume};
 use serde_json::{Value, json};
 
 use crate::args::Format;

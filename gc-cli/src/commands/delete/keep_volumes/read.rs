@@ -6,7 +6,7 @@ use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
 use gc_client::Error;
 use gc_fence::{KeepVolumes, Storage};
-use gc_loss::volume::{Volume, bound_claim};
+use gc_volumes::{Volume, bound_claim};
 use serde_json::Value;
 
 use super::print::name_of;

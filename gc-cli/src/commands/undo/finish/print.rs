@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use gc_fence::rescue::ClaimState;
-use gc_loss::volume::{REUSE_WARNING, Volume};
 use gc_restore::finish::{Disk, Facts, MayDestroy, Verdict};
+use gc_volumes::{REUSE_WARNING, Volume};
 use serde_json::{Value, json};
 
 use crate::output::finding::{Finding, Topic};

@@ -7,7 +7,7 @@ use gc_api::{ObjectExt, Reference, claims_of};
 use gc_claims::{Snapshot, VolumeClaim};
 use gc_fence::Marks;
 use gc_fence::rescue::{ClaimState, Occasion, has_unended_deletion, is_retained_by_others, returning_policy};
-use gc_loss::volume::{Change, Phase, Reclaim, Volume};
+use gc_volumes::{Change, Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use super::obstacle::{Obstacle, Verdict};

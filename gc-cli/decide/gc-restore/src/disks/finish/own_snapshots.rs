@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectExt;
 use gc_claims::{Content, Copies, CopyFate, Snapshot, StoredCopy, WantedSnapshot};
-use gc_loss::volume::{Volume, keys};
+use gc_volumes::{Volume, keys};
 use serde_json::Value;
 
 use super::facts::Facts;

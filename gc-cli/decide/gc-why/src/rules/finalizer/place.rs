@@ -2,7 +2,7 @@
 
 use gc_api::ObjectExt;
 use gc_api::json::Json;
-use gc_loss::volume::{Phase, Reclaim, Volume};
+use gc_volumes::{Phase, Reclaim, Volume};
 use serde_json::Value;
 
 use crate::Outlook;

@@ -2,7 +2,7 @@
 
 use gc_api::json::Json;
 use gc_api::{CLAIM_FINALIZER, FOREGROUND_FINALIZER, ObjectExt, ObjectId, VOLUME_FINALIZER, is_built_in};
-use gc_loss::volume::{ClaimRef, Phase, Volume};
+use gc_volumes::{ClaimRef, Phase, Volume};
 use serde_json::Value;
 
 use crate::Outlook;

@@ -1,6 +1,6 @@
 //! What a volume shows about its data.
 
-use gc_loss::volume::{Fate, Reclaim, bound_claim, placeholder_reason};
+use gc_volumes::{Fate, Reclaim, bound_claim, placeholder_reason};
 
 use super::*;
 

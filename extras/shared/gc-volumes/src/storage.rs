@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::condition::field;
-use crate::pattern::matches;
+use gc_loss::field;
+use gc_loss::matches;
 
 /// A kind whose objects have the data of PersistentVolumes. The table of rules says what their deletion destroys.
 pub struct Backend {

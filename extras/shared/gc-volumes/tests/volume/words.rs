@@ -1,6 +1,6 @@
 //! What a person is told about a volume.
 
-use gc_loss::volume::{Advice, Fate, Problem, Reclaim};
+use gc_volumes::{Advice, Fate, Problem, Reclaim};
 
 use super::*;
 

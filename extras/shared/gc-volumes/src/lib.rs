@@ -1,18 +1,8 @@
-//! One model of a PersistentVolume, for gc-daemon and the plugin.
-//!
-//! [`Volume`] parses the object once. [`Fate`] says what happens to its data, [`Change`] has every patch that our
-//! programs send, and [`Problem`] and [`Advice`] have what they tell a person.
-//!
-//! ```
-//! use gc_loss::volume::{Fate, Volume};
-//! use serde_json::json;
-//!
-//! let claim = json!({"namespace": "shop", "name": "data", "uid": "1"});
-//! let object = json!({"spec": {"persistentVolumeReclaimPolicy": "Delete", "claimRef": claim}});
-//! assert_eq!(Volume::new(&object).fate(0), Fate::DestroyedWithClaim);
-//! ```
+#![doc = include_str!("../README.md")]
+#![forbid(unsafe_code)]
 
 mod advice;
+mod appliers;
 mod change;
 mod class;
 mod disk;
@@ -25,6 +15,7 @@ mod legacy;
 mod probe;
 mod problem;
 mod reuse;
+mod storage;
 mod trash;
 
 use gc_api::ObjectExt;
@@ -34,6 +25,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 pub use self::advice::Advice;
+pub use self::appliers::{has_manifest, managed_reason};
 pub use self::change::{Change, is_stored};
 pub use self::class::StorageClass;
 pub use self::disk::Disk;
@@ -43,6 +35,7 @@ pub use self::fate::Fate;
 pub use self::probe::{POLICY_NAME, is_denied_by_trash};
 pub use self::problem::Problem;
 pub use self::reuse::{Doubt, Evidence, RETAIN_WARNING, REUSE_WARNING};
+pub use self::storage::{BACKENDS, Backend};
 pub use self::trash::{Countdown, Mark, Record};
 
 /// The finalizers that keep a deleted volume until its provisioner has destroyed the disk.

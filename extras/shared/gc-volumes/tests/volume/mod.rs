@@ -4,7 +4,7 @@ mod changes;
 mod fates;
 mod words;
 
-use gc_loss::volume::{Change, Countdown, Record, Volume, keys};
+use gc_volumes::{Change, Countdown, Record, Volume, keys};
 use serde_json::{Value, json};
 
 /// The claim went at 1,000 s, and the volume is kept until 2,000 s.

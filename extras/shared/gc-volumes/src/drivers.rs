@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::pattern::matches;
+use gc_loss::matches;
 
 /// How a driver chooses the location of a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! The patches that our programs send, and those that they print for a person.
 
-use gc_loss::volume::{Advice, Evidence, Fate, Mark, Reclaim, is_denied_by_trash, is_stored};
+use gc_volumes::{Advice, Evidence, Fate, Mark, Reclaim, is_denied_by_trash, is_stored};
 
 use super::*;
 

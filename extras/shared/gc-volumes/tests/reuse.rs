@@ -1,6 +1,6 @@
 //! Whether a later volume can get the storage of a volume. The sources are as the drivers write them.
 
-use gc_loss::volume::{Doubt, Problem, StorageClass, Volume};
+use gc_volumes::{Doubt, Problem, StorageClass, Volume};
 use serde_json::{Value, json};
 
 const UID: &str = "6f9b6dae-6f4c-47a8-aac2-ce17a5794a3b";

@@ -5,8 +5,8 @@ use gc_api::json::text;
 use gc_graph::Node;
 use serde_json::Value;
 
-use crate::condition::field;
-use crate::pattern::matches;
+use gc_loss::field;
+use gc_loss::matches;
 
 /// A program that applies manifests again and again.
 struct Applier {
