@@ -4,21 +4,21 @@
 //! | Set, check and remove owner references | [`owner::metadata`], [`owner::validate`] |
 //! | Decide whether an object is garbage, from the state of its owners | [`verdict`] |
 //! | Run a garbage collector | [`State`], [`watches::GraphBuilder`], [`DeleteAttempt`], [`OrphanAttempt`] |
-//! | Replay what gc-daemon has recorded | [`recording::Replay`] |
 //!
 #![doc = include_str!("../README.md")]
 
+mod attempt_step;
 pub mod cascades;
 mod cluster;
 mod collect;
 pub mod orphan_record;
 pub mod owner;
 mod pairs;
-pub mod recording;
 mod scratch_index;
 mod state;
 pub mod watches;
 
+pub use attempt_step::{AttemptId, AttemptStep};
 pub use collect::{
     Class, DeleteAttempt, DependentSearch, FactSource, Facts, FoundDependents, OrphanAttempt, OrphanStep,
     OwnerFact, Reason, ReleaseAttempt, Verdict, verdict,
@@ -31,8 +31,6 @@ pub use gc_api::{
 };
 #[doc(inline)]
 pub use gc_election as leader_election;
-#[doc(inline)]
-pub use gc_namespaces as namespaces;
 #[doc(inline)]
 pub use gc_ttl as ttl;
 pub use state::{Deletion, Options, State, Terminating};

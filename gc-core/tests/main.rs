@@ -5,7 +5,6 @@
 mod attempts;
 mod orphan_record;
 mod owner;
-mod recording;
 mod watches;
 
 use gc_fixtures::{fill, resource};

@@ -9,27 +9,27 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::Receiver;
 use gc_client::{Client, Config, Options};
 use gc_controllers::{
-    Context, ControllerState, Controllers, Election, Leadership, NAMESPACE_REQUESTS_IN_PARALLEL,
-    PROTECTION_WORKERS, Settings, THREADS_STOP_WITHIN, open_files, run_event_loop,
+    Context, ControllerState, Controllers, Election, Leadership, Settings, THREADS_STOP_WITHIN, open_files,
+    run_event_loop,
 };
 use gc_serve::{
     Access, Certificate, Files, Guard, Pages, Port, SECURE_CONNECTIONS_MAX, Security, Server, TlsSettings,
 };
 use gc_telemetry::FLUSH_WITHIN;
-use gc_telemetry::dry_run::DryRun;
+use gc_telemetry::deletion_log::DeletionLog;
 use gc_telemetry::events::Recorder;
 use gc_telemetry::health::Health;
 use gc_telemetry::metrics::Metrics;
-use gc_telemetry::recording::Recording;
-use gc_telemetry::sources::Sources;
-use gc_telemetry::verdict::Conclusion;
+use gc_telemetry::observer::Event;
 use log::{info, warn};
 use serde_json::json;
 
 use crate::error::Error;
+use crate::extras::{self, Extras, PageInputs};
+use crate::features::Feature;
 use crate::flags::{Controller, Flags};
-use crate::settings::{ALWAYS_IGNORED, exemptions, protections, retention, settings, trash};
-use crate::{COMMIT, config_file, dry_run_timer, reload, safeguards};
+use crate::settings::settings;
+use crate::{COMMIT, config_file, reload, safeguards};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -63,8 +63,8 @@ pub fn daemon(flags: &Flags, stop: &Receiver<()>) -> Result<(), String> {
     daemon_with_health(flags, stop, &drop).map(drop)
 }
 
-/// Like [`daemon`], and returns the conclusion of a dry run. `on_start` receives the state behind `/livez` and
-/// `/readyz`, once the flags, the files and the ports are accepted.
+/// Like [`daemon`], and returns the exit code for the verdict of a dry run. `on_start` receives the state behind
+/// `/livez` and `/readyz`, once the flags, the files and the ports are accepted.
 ///
 /// # Errors
 /// As [`daemon`].
@@ -72,7 +72,7 @@ pub fn daemon_with_health(
     flags: &Flags,
     stop: &Receiver<()>,
     on_start: &dyn Fn(Arc<Health>),
-) -> Result<Option<Conclusion>, String> {
+) -> Result<Option<u8>, String> {
     run_daemon(flags, Host::Daemon, stop, on_start).map_err(|error| error.to_string())
 }
 
@@ -143,7 +143,7 @@ fn run_daemon(
     host: Host<'_>,
     stop: &Receiver<()>,
     on_start: &dyn Fn(Arc<Health>),
-) -> Result<Option<Conclusion>, Error> {
+) -> Result<Option<u8>, Error> {
     flags.warnings.iter().for_each(|line| warn!("{line}"));
     let settings = settings(flags)?;
     let options = client_options(flags, &settings);
@@ -164,21 +164,26 @@ fn run_daemon(
     } else {
         client = client.checking_cached_reads();
     }
-    let (state, sources) = ControllerState::new(&settings);
-    report_mode(flags, &settings, &sources);
-    if let Some(path) = &flags.journal_file {
-        sources.journal.write_to(path.clone()).map_err(Error::Thread)?;
+    let (state, mut sources) = ControllerState::new(&settings);
+    sources.health.state().is_collector_off = !settings.collects_garbage;
+    if flags.dry_run {
+        sources.health.set_dry_run();
     }
+    let extras = Extras::new(flags, &sources)?;
+    sources.reporters = extras.reporters();
     let metrics = Arc::new(Metrics::new(sources.clone()));
     metrics.add_client(config.server(), client.request_counts());
     let commit = if COMMIT.is_empty() { "unknown" } else { COMMIT };
     metrics.set_build(VERSION, commit);
     let values = Arc::new(flags.values.clone().into());
+    let is_in_plugin = matches!(host, Host::Plugin(_));
+    let inputs =
+        PageInputs { sources: &sources, values: &values, config: &config, client: &client, is_in_plugin };
+    let routes = extras.routes(flags, inputs);
     let pages = Pages::new(sources.clone(), metrics.clone(), flags.lease(), values, config_file::with_flags)
         .of_commit(commit)
-        .of_cluster(&config)
-        .with_trash(&client, flags.trash.trash_dir.clone());
-    let safeguards = sources.health.safeguards();
+        .with_parts(routes);
+    let safeguards = &sources.safeguards;
     safeguards.update(safeguards::values(flags));
     let (reloads, _stop_reloads) =
         reload::start(flags, pages.flags.clone(), metrics.clone(), safeguards.clone())?;
@@ -195,25 +200,21 @@ fn run_daemon(
     let writer = (!flags.dry_run).then(|| gc_controllers::leader_writer(&client, &leadership));
     let writer = writer.map(|writer| writer.limited_to(flags.namespace_filter()));
     let recorder = Recorder::start(writer.clone(), metrics.clone()).map_err(Error::Thread)?;
-    let journal = sources.journal.clone();
-    let recording = flags.record.as_ref().map(|path| Recording::start(path, journal.start()));
     let context = Arc::new(Context {
         settings,
         client,
         writer,
-        metrics: metrics.clone(),
+        metrics,
         recorder,
-        journal: journal.clone(),
+        deletion_log: DeletionLog::default(),
+        observers: extras.observers(),
         leadership,
-        recording: recording.transpose().map_err(Error::Recording)?,
         is_stopping: AtomicBool::new(false),
     });
     log_start(flags, &config);
-    let controllers = start_controllers(flags, &context, &state).map_err(Error::Controllers)?;
-    let timer =
-        flags.dry_run_for.map(|duration| dry_run_timer::start(duration, sources.clone(), stop.clone()));
-    let timer = timer.transpose().map_err(Error::Thread)?;
-    let stop = timer.as_ref().unwrap_or(stop);
+    let mut controllers = Controllers::start(&context).map_err(Error::Controllers)?;
+    extras.start_controllers(flags, &context, &mut controllers)?;
+    let stop = &extras.with_timer(flags, stop)?;
     on_start(sources.health.clone());
     let outcome =
         run_event_loop(state, context.clone(), watches_max, &reloads, controllers, election.as_ref(), stop);
@@ -223,51 +224,24 @@ fn run_daemon(
         let deadline = (stop_began + THREADS_STOP_WITHIN).max(Instant::now()) + RELEASE_WITHIN;
         gc_threads::join_within(vec![election.stop()], deadline);
     }
-    metrics.deletion_log.flush(&journal);
-    metrics.observed.flush(&journal);
-    journal.flush();
-    context.recording.iter().for_each(Recording::flush);
+    context.deletion_log.flush(&context.observers);
+    context.observers.notify(&Event::Stopped);
     // The user of `kubectl gc ui` has not asked for a dry run.
-    let conclusion = sources.dry_run.get().filter(|_| !matches!(host, Host::Plugin(_))).and_then(DryRun::log);
+    let exit_code = if is_in_plugin { None } else { extras.log_verdict() };
     drop((server, secure_server));
-    outcome.map(|()| conclusion).map_err(Error::Controllers)
-}
-
-/// Tells the pages whether the garbage collector deletes, only compares, or does not run.
-fn report_mode(flags: &Flags, settings: &Settings, sources: &Sources) {
-    sources.health.state().is_collector_off = !settings.collects_garbage;
-    if flags.dry_run {
-        sources.health.set_dry_run();
-    }
-    if flags.dry_run && settings.collects_garbage {
-        // The built-in collector ignores Events too.
-        let ignored = flags.gc_ignored_resources.iter().filter(|it| !ALWAYS_IGNORED.contains(&it.as_str()));
-        sources.dry_run.get_or_init(|| DryRun::new(ignored.cloned().collect()));
-    }
-}
-
-fn start_controllers(
-    flags: &Flags,
-    context: &Arc<Context>,
-    state: &ControllerState,
-) -> Result<Controllers, gc_controllers::Error> {
-    let mut controllers = Controllers::start(context, state.namespace_queue())?;
-    protections(flags).try_for_each(|protection| controllers.start_protection(context, protection))?;
-    if let Some(settings) = retention(flags) {
-        controllers.start_retention(context, settings, exemptions(flags))?;
-    }
-    if let Some(settings) = trash(flags) {
-        controllers.start_trash(context, settings)?;
-    }
-    Ok(controllers)
+    outcome.map(|()| exit_code).map_err(Error::Controllers)
 }
 
 fn log_start(flags: &Flags, config: &Config) {
     let proxy = config.proxy_place().map(|place| format!(" through the proxy {place}")).unwrap_or_default();
     let mut names: Vec<&str> = Controller::ALL.iter().filter(|c| flags.runs(**c)).map(|c| c.name()).collect();
-    names.extend(retention(flags).map(|_| "the trash for volumes"));
-    names.extend(trash(flags).map(|_| "the trash for objects"));
+    names.extend(flags.trash.keep_volumes_for.map(|_| "the trash for volumes"));
+    names.extend(flags.trash.trash_dir.as_ref().map(|_| "the trash for objects"));
     info!("gc-daemon {VERSION} runs {} against {}{proxy}", names.join(", "), config.server());
+    let missing: Vec<&str> = Feature::missing().map(Feature::name).collect();
+    if !missing.is_empty() {
+        info!("this build lacks the features {}, and their metrics", missing.join(", "));
+    }
     if !flags.namespaces.is_empty() {
         info!("only objects in these namespaces are changed (--namespaces): {}", flags.namespaces.join(", "));
     }
@@ -280,8 +254,7 @@ fn client_options(flags: &Flags, settings: &Settings) -> Options {
     let mut max_in_flight = flags.concurrent_gc_syncs * IN_FLIGHT_PER_WORKER;
     max_in_flight += open_files::for_slow_releases(open_files::limit(), flags.concurrent_gc_syncs);
     max_in_flight += settings.ttl.iter().map(|ttl| ttl.workers).sum::<usize>();
-    max_in_flight += settings.namespaces.map_or(0, |it| it.workers * NAMESPACE_REQUESTS_IN_PARALLEL);
-    max_in_flight += protections(flags).count() * PROTECTION_WORKERS;
+    max_in_flight += extras::requests_in_flight(flags);
     Options {
         max_in_flight,
         qps: flags.kube_api_qps,
@@ -326,9 +299,9 @@ fn serve(flags: &Flags, host: Host<'_>, pages: Pages) -> Result<Option<Server>, 
         return Ok(None);
     };
     let failed = |error| Error::Listen { flag: format!("--metrics-bind-address {address}"), error };
-    let (guard, pages) = match host {
-        Host::Plugin(observer) => (observer.guard.clone(), pages.in_plugin()),
-        Host::Daemon | Host::Test(_) => (Guard::for_daemon().map_err(failed)?, pages),
+    let guard = match host {
+        Host::Plugin(observer) => observer.guard.clone(),
+        Host::Daemon | Host::Test(_) => Guard::for_daemon().map_err(failed)?,
     };
     let server = Server::start(address, pages, Port::Plain(guard.clone())).map_err(failed)?;
     info!("health, metrics and the debug graph are at http://{}", server.local_addr);

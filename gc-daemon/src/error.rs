@@ -6,7 +6,6 @@ use gc_api::Propagation;
 use gc_controllers::ttl::config_error::ConfigError as TtlConfigError;
 use gc_controllers::ttl::list::ListError;
 use gc_serve::CertificateError;
-use gc_telemetry::recording::RecordingError;
 use gc_threads::ThreadError;
 
 #[derive(Debug)]
@@ -15,7 +14,9 @@ pub(crate) enum Error {
     Controllers(gc_controllers::Error),
     Thread(ThreadError),
     Certificate(CertificateError),
-    Recording(RecordingError),
+    /// An optional part cannot start.
+    #[cfg_attr(not(feature = "default"), allow(dead_code, reason = "not every part can fail"))]
+    Extra(String),
     TtlConfig(TtlConfigError),
     TtlList(ListError),
     /// `--ttl-config` has a profile for a controller that does not run.
@@ -44,7 +45,7 @@ impl fmt::Display for Error {
             Self::Controllers(error) => error.fmt(f),
             Self::Thread(error) => error.fmt(f),
             Self::Certificate(error) => error.fmt(f),
-            Self::Recording(error) => error.fmt(f),
+            Self::Extra(message) => f.write_str(message),
             Self::TtlConfig(error) => error.fmt(f),
             Self::TtlList(error) => error.fmt(f),
             Self::ProfileWithoutController { profile, controller } => {

@@ -7,6 +7,7 @@ mod combinations;
 mod controllers;
 mod defs;
 mod exit;
+mod missing;
 mod parse;
 #[cfg(test)]
 mod tests;

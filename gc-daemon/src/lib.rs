@@ -7,18 +7,19 @@
 
 mod config_file;
 pub mod daemon;
-mod dry_run_timer;
 mod error;
+mod extras;
+mod features;
 pub mod flags;
 #[cfg(test)]
 mod fuzz;
 mod reload;
-pub mod replay;
 mod safeguards;
 mod settings;
 pub mod threads;
 mod ttl_list;
 
+pub use extras::{INCONCLUSIVE, replay};
 pub use ttl_list::list_ttls;
 
 /// The first digits of the commit that this program was built from. Empty if the build could not tell.

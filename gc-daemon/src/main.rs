@@ -11,14 +11,11 @@ use std::io::{self, IsTerminal};
 use std::process::ExitCode;
 use std::thread::Builder;
 
-use clap::Parser;
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
 use gc_controllers::open_files;
 use gc_daemon::daemon::{daemon_with_health, stop_timeout};
 use gc_daemon::flags::Flags;
-use gc_daemon::replay;
 use gc_telemetry::logging;
-use gc_telemetry::verdict::Conclusion;
 use gc_threads::ThreadError;
 use log::{info, warn};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
@@ -35,8 +32,8 @@ static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
 #[cfg(all(target_os = "linux", target_env = "gnu", not(target_feature = "crt-static")))]
 use dlmalloc as _;
 
-/// Exits with 0 after a signal or a completed command, 1 after an error, and 2 for an invalid flag (R8). For
-/// `--dry-run-for`, see [`exit_code_of_dry_run`].
+/// Exits with 0 after a signal or a completed command, 1 after an error, and 2 for an invalid flag (R8). With
+/// `--dry-run-for`, the verdict decides the code.
 fn main() -> ExitCode {
     // This comes first, because no other thread may run yet.
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
@@ -46,9 +43,7 @@ fn main() -> ExitCode {
         return exit_code(Err(reason));
     }
     if std::env::args_os().nth(1).is_some_and(|command| command == "replay") {
-        // For `--help` or a usage error, clap prints a message and exits with 0 or 2.
-        let args = replay::Args::parse_from(std::env::args_os().skip(2));
-        return exit_code(replay::replay(args, &mut io::stdout().lock()).map(|()| ExitCode::SUCCESS));
+        return exit_code(gc_daemon::replay(std::env::args_os().skip(2)).map(|()| ExitCode::SUCCESS));
     }
     let flags = match Flags::from_args(std::env::args_os()) {
         Ok(flags) => flags,
@@ -64,21 +59,14 @@ fn main() -> ExitCode {
         gc_daemon::list_ttls(&flags, &mut io::stdout().lock()).map(|()| ExitCode::SUCCESS).map_err(Into::into)
     } else {
         let is_timed = flags.dry_run_for.is_some();
-        let conclusion = run(flags).inspect(|_| info!("stopped"));
-        conclusion.map(|it| if is_timed { exit_code_of_dry_run(it) } else { ExitCode::SUCCESS })
+        let code = run(flags).inspect(|_| info!("stopped"));
+        code.map(
+            |code| if is_timed { code.unwrap_or(gc_daemon::INCONCLUSIVE).into() } else { ExitCode::SUCCESS },
+        )
     };
     // Write the queued log lines and the counts of suppressed repeats before exiting.
     log::logger().flush();
     exit_code(ended)
-}
-
-fn exit_code_of_dry_run(conclusion: Option<Conclusion>) -> ExitCode {
-    ExitCode::from(match conclusion {
-        Some(Conclusion::Agrees) => 0,
-        Some(Conclusion::Differs) => 3,
-        Some(Conclusion::Inconclusive) | None => 4,
-        Some(Conclusion::AgreesInPart) => 5,
-    })
 }
 
 fn exit_code(ended: Result<ExitCode, impl Display>) -> ExitCode {
@@ -92,7 +80,7 @@ fn exit_code(ended: Result<ExitCode, impl Display>) -> ExitCode {
 }
 
 /// Runs the daemon in its own thread, so that the main thread can exit after a signal even if the daemon hangs.
-fn run(flags: Flags) -> Result<Option<Conclusion>, Box<dyn Error>> {
+fn run(flags: Flags) -> Result<Option<u8>, Box<dyn Error>> {
     let (stop, stopped) = bounded(0);
     let signalled = signals(&flags)?;
     if flags.exit_with_stdin {

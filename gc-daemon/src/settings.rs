@@ -2,7 +2,7 @@
 
 use gc_api::Propagation;
 use gc_controllers::ttl::config;
-use gc_controllers::{NamespaceSettings, Reloadable, Settings, TrashSettings, TtlSettings};
+use gc_controllers::{Reloadable, Settings, TtlSettings};
 use gc_core::ttl::Profile;
 use gc_loss::scratch::Exemptions;
 
@@ -27,33 +27,7 @@ pub(crate) fn settings(flags: &Flags) -> Result<Settings, Error> {
         ignored_resources: ignored.map(|(resource, group)| (group.to_owned(), resource.to_owned())).collect(),
         is_rate_limited: 0.0 < flags.kube_api_qps,
         ttl: enabled_profiles(flags)?.into_iter().map(|profile| ttl_settings(flags, profile)).collect(),
-        namespaces: flags.runs(Controller::Namespace).then_some(NamespaceSettings {
-            workers: flags.concurrent_namespace_syncs,
-            finalize_delay: flags.namespace_finalize_delay,
-        }),
         reloadable: reloadable(flags),
-    })
-}
-
-/// The protection controllers that the flags enable.
-pub(crate) fn protections(flags: &Flags) -> impl Iterator<Item = gc_protection::Controller> {
-    Controller::ALL.into_iter().filter_map(|controller| match controller {
-        Controller::Protection(protection) if flags.runs(controller) => Some(protection),
-        _ => None,
-    })
-}
-
-pub(crate) fn retention(Flags { trash, .. }: &Flags) -> Option<gc_retain::Settings> {
-    Some(gc_retain::Settings { period: trash.keep_volumes_for?, classes: trash.keep_volumes_classes.clone() })
-}
-
-pub(crate) fn trash(Flags { trash, scratch_namespaces, .. }: &Flags) -> Option<TrashSettings> {
-    Some(TrashSettings {
-        directory: trash.trash_dir.clone()?,
-        key_secret: trash.trash_key_secret.clone(),
-        age_max: trash.trash_max_age,
-        bytes_max: trash.trash_max_size,
-        scratch_namespaces: scratch_namespaces.clone(),
     })
 }
 

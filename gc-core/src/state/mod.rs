@@ -103,6 +103,12 @@ impl State {
         self.options = options;
     }
 
+    /// The graph, for filling it from a snapshot: a serialized state has none. The caches do not follow these changes,
+    /// so a running collector must use [`State::apply_input`].
+    pub fn graph_to_restore(&mut self) -> &mut Graph {
+        &mut self.graph
+    }
+
     /// What the user has declared to be scratch data.
     pub fn exemptions(&self) -> &Exemptions {
         self.scratch.exemptions()

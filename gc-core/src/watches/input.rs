@@ -11,7 +11,6 @@ use crate::{Options, State};
 
 /// An input of the garbage collector. Each variant has the parameters of the method that it links to.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the fields are the parameters of the named functions")]
 pub enum Input {
     /// [`GraphBuilder::handle_event`]

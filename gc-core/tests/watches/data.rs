@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use gc_api::{Discovery, MetaBatch, MetaRef, OwnerReferenceRef, Reply, WatchEvent};
 use gc_core::cascades::{CascadeLimit, Cascades, HeldCascade};
-use gc_core::recording::{Entry, Line, Replay, Start};
 use gc_core::watches::{GraphBuilder, MonitorId, Notice, Output};
 use gc_core::{DeleteAttempt, Options, State};
 use gc_loss::scratch::Exemptions;
+use gc_replay::{Entry, Line, Replay, Start};
 
 use crate::resource;
 

@@ -54,7 +54,7 @@ impl Flags {
             if is_named(true) && is_named(false) {
                 return Err(Conflict::OnAndOff(controller.name()));
             }
-            let has_dry_run = matches!(controller, Controller::GarbageCollector | Controller::Protection(_));
+            let has_dry_run = controller == Controller::GarbageCollector || controller.is_protection();
             if self.dry_run && !has_dry_run && self.runs(controller) {
                 return Err(Conflict::NoDryRun(controller.name()));
             }

@@ -1,6 +1,6 @@
 //! The names in `--controllers`.
 
-use gc_protection::Controller as Protection;
+use crate::features::Feature;
 
 /// The controllers that `--controllers` can turn on or off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,8 +13,12 @@ pub(crate) enum Controller {
     VolcanoGc,
     /// Deletes the contents of deleted namespaces, and then the namespaces.
     Namespace,
-    /// Finishes the deletions of claims, volumes or pods. `*` does not include these controllers.
-    Protection(Protection),
+    /// Finishes the deletions of claims.
+    ClaimProtection,
+    /// Finishes the deletions of volumes.
+    VolumeProtection,
+    /// Ends terminating pods whose Node does not exist.
+    NodelessPods,
 }
 
 impl Controller {
@@ -24,14 +28,29 @@ impl Controller {
         Controller::TtlAfterFinished,
         Controller::VolcanoGc,
         Controller::Namespace,
-        Controller::Protection(Protection::Claims),
-        Controller::Protection(Protection::Volumes),
-        Controller::Protection(Protection::NodelessPods),
+        Controller::ClaimProtection,
+        Controller::VolumeProtection,
+        Controller::NodelessPods,
     ];
 
     /// Whether `*` turns the controller on.
     pub(super) fn is_in_star(self) -> bool {
-        !matches!(self, Controller::Protection(_))
+        !self.is_protection()
+    }
+
+    pub(super) fn is_protection(self) -> bool {
+        matches!(self, Controller::ClaimProtection | Controller::VolumeProtection | Controller::NodelessPods)
+    }
+
+    /// The feature that the controller needs, if it is optional.
+    pub(super) fn feature(self) -> Option<Feature> {
+        match self {
+            Controller::GarbageCollector | Controller::TtlAfterFinished | Controller::VolcanoGc => None,
+            Controller::Namespace => Some(Feature::Namespaces),
+            Controller::ClaimProtection | Controller::VolumeProtection | Controller::NodelessPods => {
+                Some(Feature::Protection)
+            }
+        }
     }
 
     /// The name in `--controllers`.
@@ -48,16 +67,10 @@ impl Controller {
             // This controller has no older name.
             Controller::VolcanoGc => ("volcano-gc-controller", "volcano-gc-controller"),
             Controller::Namespace => ("namespace-controller", "namespace"),
-            Controller::Protection(Protection::Claims) => {
-                ("persistentvolumeclaim-protection-controller", "pvc-protection")
-            }
-            Controller::Protection(Protection::Volumes) => {
-                ("persistentvolume-protection-controller", "pv-protection")
-            }
+            Controller::ClaimProtection => ("persistentvolumeclaim-protection-controller", "pvc-protection"),
+            Controller::VolumeProtection => ("persistentvolume-protection-controller", "pv-protection"),
             // kube-controller-manager's pod-garbage-collector-controller does more, so the name is different.
-            Controller::Protection(Protection::NodelessPods) => {
-                ("nodeless-pod-controller", "nodeless-pod-controller")
-            }
+            Controller::NodelessPods => ("nodeless-pod-controller", "nodeless-pod-controller"),
         }
     }
 }

@@ -9,7 +9,9 @@ use clap::{Arg, ArgAction, ArgMatches, CommandFactory, FromArgMatches};
 
 use super::defs::{Flags, long_names};
 use super::exit::Exit;
+use super::missing::missing_feature;
 use crate::config_file::{self, Contents, FileError};
+use crate::features::Feature;
 
 /// Flags that may be given only once, because they select the cluster, a configuration file or an output path. If both
 /// a wrapper script and its caller set one of them, the last value must not win silently.
@@ -61,6 +63,7 @@ impl Flags {
         if flags.config.is_some() {
             (flags.command_line, flags.from_file) = (command_line, from_file);
         }
+        flags.check_features(&matches).map_err(|problem| Exit::bad_flag(&problem))?;
         // An explicit `--dry-run=false` stays, so that the check refuses it.
         if flags.dry_run_for.is_some() && matches.value_source("dry_run") != Some(ValueSource::CommandLine) {
             flags.dry_run = true;
@@ -69,7 +72,10 @@ impl Flags {
         flags.warnings = flags.ineffective_flag_warnings(&matches);
         flags.values = values(&matches);
         flags.values.insert("dry-run".into(), flags.dry_run.to_string());
-        flags.apply_default_journal_file();
+        // The systemd unit sets the variable for every build.
+        if Feature::Journal.is_built() {
+            flags.apply_default_journal_file();
+        }
         Ok(flags)
     }
 
@@ -86,6 +92,7 @@ impl Flags {
     fn matches(args: &[OsString]) -> Result<ArgMatches, Exit> {
         let command = Flags::command().mut_args(|arg| {
             let id = arg.get_id().clone();
+            let arg = if missing_feature(&arg).is_some() { arg.hide(true) } else { arg };
             let is_list = matches!(arg.get_action(), ArgAction::Append);
             if is_list || ONLY_ONCE.contains(&id.as_str()) { arg } else { arg.overrides_with(id) }
         });
@@ -135,7 +142,7 @@ impl Flags {
 
 fn values(matches: &ArgMatches) -> BTreeMap<String, String> {
     let command = Flags::command();
-    let flags = command.get_arguments().filter_map(|flag| {
+    let flags = command.get_arguments().filter(|flag| missing_feature(flag).is_none()).filter_map(|flag| {
         let values = matches.get_raw(flag.get_id().as_str()).into_iter().flatten();
         let values: Vec<_> = values.map(|value| value.to_string_lossy()).collect();
         Some((flag.get_long()?.to_owned(), values.join(",")))

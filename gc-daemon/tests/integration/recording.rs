@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use clap::Parser;
-use gc_daemon::replay::{Args, replay};
+use gc_recording_run::{Args, LINE_START, replay};
 use gc_tests::sim::{FaultRule, Request};
 use serde_json::json;
 
@@ -150,7 +150,7 @@ fn r5d_replay_continues_after_a_power_cut() {
     let dir = record("power-cut");
     let text = fs::read_to_string(dir.file()).unwrap();
     let (whole, _) = dir.replay(&[]);
-    assert!(text.starts_with(gc_telemetry::recording::LINE_START));
+    assert!(text.starts_with(LINE_START));
     fs::write(dir.0.join("00000002.jsonl"), &text).unwrap();
     let first = text.split_inclusive('\n').next().unwrap();
     let zeros = "\0".repeat(10_000);

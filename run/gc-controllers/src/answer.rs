@@ -7,7 +7,7 @@ use gc_telemetry::metrics::status_code;
 
 /// The result of one request.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub struct Answer {
     /// For the attempt.
     pub reply: Reply,
     /// For the circuit breaker and the journal.

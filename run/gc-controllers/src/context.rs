@@ -13,12 +13,12 @@ use std::time::{Duration, Instant};
 
 use gc_api::{Reply, Request, Step};
 use gc_client::{Client, NamespaceFilter, Writer};
-use gc_core::recording::{ControllerInput, Entry};
+use gc_core::ttl;
 use gc_queue::{Guard, Queue};
+use gc_telemetry::deletion_log::DeletionLog;
 use gc_telemetry::events::Recorder;
-use gc_telemetry::journal::SharedJournal;
 use gc_telemetry::metrics::Metrics;
-use gc_telemetry::recording::Recording;
+use gc_telemetry::observer::{Event, Observers};
 use log::{error, info};
 
 use crate::leader_election::Leadership;
@@ -40,14 +40,14 @@ pub struct Context {
     pub client: Client,
     /// The only way to change objects; see [`leader_writer`](crate::leader_writer). `None` in a dry run.
     pub writer: Option<Writer>,
-    /// The values that `/metrics` serves. Also holds the rate-limited logger for deletions.
+    /// The values that `/metrics` serves.
     pub metrics: Arc<Metrics>,
     /// Records events on objects.
     pub recorder: Recorder,
-    /// The journal, which records why objects were deleted or changed.
-    pub journal: Arc<SharedJournal>,
-    /// Records decisions for `gc-daemon replay`. `None` unless `--record` is set.
-    pub recording: Option<Recording>,
+    /// Logs deletions, and summarizes them when they exceed the rate limit.
+    pub deletion_log: DeletionLog,
+    /// The optional parts that observe the controllers.
+    pub observers: Observers,
     /// Whether this instance is the leader. Only the leader's workers process items.
     pub leadership: Arc<Leadership>,
     /// Whether the shutdown has begun. Initially false.
@@ -56,11 +56,12 @@ pub struct Context {
 
 impl Context {
     /// Whether the daemon is stopping. If so, workers must not send new requests.
-    pub(crate) fn is_stopping(&self) -> bool {
+    pub fn is_stopping(&self) -> bool {
         self.is_stopping.load(Ordering::SeqCst)
     }
 
-    pub(crate) fn is_dry_run(&self) -> bool {
+    /// Whether nothing is written.
+    pub fn is_dry_run(&self) -> bool {
         self.writer.is_none()
     }
 
@@ -71,20 +72,19 @@ impl Context {
 
     /// Whether `--namespaces` allows changes in this namespace, which is empty for cluster-scoped objects. Controllers
     /// ask this to skip work. The writer enforces it.
-    pub(crate) fn may_change_in(&self, namespace: &str) -> bool {
+    pub fn may_change_in(&self, namespace: &str) -> bool {
         self.namespace_filter().is_none_or(|filter| filter.has_namespace(namespace))
     }
 
-    /// Calls `input` to copy the input of a decision, but only with `--record`. Pass the result to [`Context::record`].
-    pub(crate) fn copy_input(&self, input: impl FnOnce() -> ControllerInput) -> Option<ControllerInput> {
-        self.recording.is_some().then(input)
+    /// Calls `input` to copy the input of a decision, but only if an observer needs it. Pass the result to
+    /// [`Context::report_job_decision`].
+    pub(crate) fn copy_input(&self, input: impl FnOnce() -> ttl::Input) -> Option<ttl::Input> {
+        self.observers.need_decisions().then(input)
     }
 
-    /// Adds a decision about a finished Job or a terminating namespace to the recording, if there is one (R5d).
-    pub(crate) fn record(&self, input: Option<ControllerInput>, decision: impl FnOnce() -> String) {
-        if let Some((recording, input)) = self.recording.as_ref().zip(input) {
-            let entry = Entry::Controller { input: Box::new(input), decision: decision() };
-            recording.record(self.journal.now(), entry);
+    pub(crate) fn report_job_decision(&self, input: Option<ttl::Input>, decision: impl FnOnce() -> String) {
+        if let Some(input) = input {
+            self.observers.notify(&Event::JobDecision { input: &input, decision: &decision() });
         }
     }
 
@@ -107,11 +107,7 @@ impl Context {
 
     /// The body of a worker thread: processes the keys of a queue until the queue is shut down or the daemon stops. If
     /// `process` panics, the key is requeued, and the worker continues.
-    pub(crate) fn run_worker<K: Eq + Hash + Clone + Display>(
-        &self,
-        queue: &Queue<K>,
-        process: impl Fn(Guard<K>),
-    ) {
+    pub fn run_worker<K: Eq + Hash + Clone + Display>(&self, queue: &Queue<K>, process: impl Fn(Guard<K>)) {
         while let Some(item) = queue.get() {
             if !self.leadership.is_leader() {
                 // Requeue the item, so that it does not count as in progress while this worker waits for leadership.

@@ -1,6 +1,5 @@
 //! What every controller beside the garbage collector provides.
 
-use std::fmt::Debug;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
@@ -10,7 +9,7 @@ use gc_threads::ThreadError;
 use crate::watch::Watch;
 
 /// A controller with its own watches, queue and workers.
-pub(crate) trait Controller: Debug + Send + Sync {
+pub trait Controller: Send + Sync {
     /// Starts the threads that run until the daemon stops, and adds them to `threads`.
     fn start(self: Arc<Self>, threads: &mut Threads) -> Result<(), ThreadError>;
 
@@ -29,7 +28,7 @@ pub(crate) trait Controller: Debug + Send + Sync {
 
 /// The threads of the controllers. If one of them ends, the daemon stops.
 #[derive(Debug, Default)]
-pub(crate) struct Threads {
+pub struct Threads {
     /// These exit after their current request.
     pub workers: Vec<JoinHandle<()>>,
     /// These exit when the client is shut down.
@@ -38,7 +37,7 @@ pub(crate) struct Threads {
 
 impl Threads {
     /// Starts `count` threads with the names `name-0`, `name-1` and so on.
-    pub(crate) fn start_workers<C: Send + Sync + 'static>(
+    pub fn start_workers<C: Send + Sync + 'static>(
         &mut self,
         name: &str,
         count: usize,

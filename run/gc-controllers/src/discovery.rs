@@ -90,7 +90,7 @@ fn read_definition(client: &Client, definitions: &ApiResource, name: String) -> 
 
 /// A CustomResourceDefinition without its schemas, which can be a megabyte in size.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Definition {
+pub struct Definition {
     metadata: DefinitionMeta,
     spec: DefinitionSpec,
     #[serde(default)]
@@ -117,7 +117,8 @@ struct DefinitionVersion {
 }
 
 impl Definition {
-    pub(crate) fn read(client: &Client, definitions: &ApiResource, name: &str) -> Result<Definition, Error> {
+    /// Reads the CRD `name` from the API server.
+    pub fn read(client: &Client, definitions: &ApiResource, name: &str) -> Result<Definition, Error> {
         let path = definitions.path("", name);
         let response = client.read_response(definitions, "", name, "application/json")?;
         let undecodable = |cause: String| Error::Decode { request: format!("GET {path}"), cause };
@@ -131,22 +132,20 @@ impl Definition {
 
     /// Whether the server has accepted the definition and serves any of its versions. Otherwise discovery never returns
     /// the resource, and its objects cannot be read.
-    pub(crate) fn is_served(&self) -> bool {
+    pub fn is_served(&self) -> bool {
         let mut conditions = self.status["conditions"].as_array().into_iter().flatten();
         conditions.any(|condition| condition["type"] == "Established" && condition["status"] == "True")
             && self.spec.versions.iter().any(|version| version.served)
     }
 
-    pub(crate) fn is_namespaced(&self) -> bool {
+    /// Whether its objects are in namespaces.
+    pub fn is_namespaced(&self) -> bool {
         self.spec.scope != "Cluster"
     }
 }
 
 /// Returns the name of each APIService, and whether it is served by an aggregated API server (has `spec.service`).
-pub(crate) fn list_api_services(
-    client: &Client,
-    api_services: &ApiResource,
-) -> Result<Vec<(String, bool)>, Error> {
+pub fn list_api_services(client: &Client, api_services: &ApiResource) -> Result<Vec<(String, bool)>, Error> {
     let fields = Fields::new([["spec", "service"]]).map_err(|error| Error::Invalid {
         request: format!("GET {}", api_services.path("", "")),
         cause: error.to_string(),

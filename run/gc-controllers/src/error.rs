@@ -20,12 +20,6 @@ pub enum Error {
         /// Which field, and why.
         problem: String,
     },
-    /// The directory of the trash cannot be used.
-    #[error("--trash-dir: {0}")]
-    Trash(gc_trash_store::Error),
-    /// The namespace controller does not support a dry run.
-    #[error("the namespace controller cannot run dry")]
-    NamespacesInDryRun,
     /// The limit on open files allows no watch at all.
     #[error("{reserved} files are needed before anything can be watched: {}", Error::NoFileForWatch { limit: *.limit })]
     NoFilesForWatches {

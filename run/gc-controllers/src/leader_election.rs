@@ -80,7 +80,7 @@ impl Leadership {
     }
 
     /// Whether this instance is the leader.
-    pub(crate) fn is_leader(&self) -> bool {
+    pub fn is_leader(&self) -> bool {
         lock(&self.state).leads(current_time())
     }
 

@@ -1,7 +1,7 @@
 #![forbid(unsafe_code)]
 #![warn(unreachable_pub)]
-//! The controllers of gc-daemon: the event loop and the workers of the garbage collector, the TTL controllers, the
-//! namespace controller, the protection controllers, and their leader election.
+//! The controllers of gc-daemon: the event loop and the workers of the garbage collector, the TTL controllers, and their
+//! leader election. An optional controller implements [`Controller`].
 //!
 //! `gc-core` decides what to delete, and `gc-client` sends the requests. This crate connects them with threads and
 //! queues.
@@ -20,36 +20,34 @@ mod error;
 mod event_loop;
 mod held_annotation;
 mod leader_election;
-mod namespaces;
 pub mod open_files;
 mod orphan_record;
 mod pause;
-mod protection;
 mod request_report;
-mod retention;
 mod scheduling;
 mod searches;
 mod send;
 mod settings;
 mod state;
-mod trash;
 pub mod ttl;
 mod watch;
 mod workers;
 
+pub use answer::Answer;
 pub use context::{Context, THREADS_STOP_WITHIN};
+pub use controller::{Controller, Threads};
 pub use controllers::Controllers;
+pub use discovery::{Definition, list_api_services};
 pub use error::Error;
 pub use event_loop::run_event_loop;
 pub use leader_election::{Election, Leadership};
-pub use namespaces::REQUESTS_IN_PARALLEL as NAMESPACE_REQUESTS_IN_PARALLEL;
 pub use orphan_record::LAST_SWEEP_WITHIN;
-pub use protection::WORKERS as PROTECTION_WORKERS;
+pub use request_report::observe_write;
 pub use scheduling::Scheduling;
-pub use send::leader_writer;
-pub use settings::{NamespaceSettings, Reloadable, Settings, TtlSettings};
+pub use send::{Grace, leader_writer, send, send_merge_patch, send_write};
+pub use settings::{Reloadable, Settings, TtlSettings};
 pub use state::ControllerState;
-pub use trash::TrashSettings;
+pub use watch::{Watch, WatchStatus, update_status};
 
 // The example in the README runs as a test.
 #[cfg(doctest)]

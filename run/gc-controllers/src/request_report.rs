@@ -1,19 +1,19 @@
-//! Reports the requests of attempts in the journal, the metrics and the log.
+//! Reports the requests of attempts to the observers, the metrics and the log.
 
 use std::time::Instant;
 
 use gc_api::{Reply, Request};
 use gc_core::Reason;
 use gc_fair::RequestEnd;
-use gc_threads::lock;
+use gc_telemetry::observer::Event;
 use log::{debug, info, trace};
 
 use crate::advice::with_account_advice;
 use crate::answer::Answer;
 use crate::context::Context;
 
-/// Calls `send` once, with the audit ID for `request`, and reports the request and its answer. Writes are recorded in
-/// the journal with their `reason`, and deletions are logged. Returns the answer unchanged.
+/// Calls `send` once, with the audit ID for `request`, and reports the request and its answer. Observers get the
+/// writes with their `reason`, and deletions are logged. Returns the answer unchanged.
 pub(crate) fn report_request(
     context: &Context,
     request: &Request,
@@ -32,7 +32,7 @@ pub(crate) fn report_request(
         metrics.watch_lag.delete_sent(uid, Instant::now());
     }
     let mut waits_for = None;
-    let (reply, end) = context.journal.record(request, reason, |audit_id| {
+    let (reply, end) = observe_write(context, request, Some(reason), |audit_id| {
         let began = context.client.token_asked_at().unwrap_or_else(Instant::now);
         let Answer { reply, end, code, terminating } = send(audit_id);
         waits_for = terminating;
@@ -45,20 +45,39 @@ pub(crate) fn report_request(
         (reply, end)
     });
     match &waits_for {
-        Some(terminating) => metrics.deletion_log.record_terminating(request, terminating, reason),
-        None => metrics.deletion_log.record(request, &reply, reason),
+        Some(terminating) => context.deletion_log.record_terminating(request, terminating, reason),
+        None => context.deletion_log.record(request, &reply, reason),
     }
     if let Some(uid) = watched_deletion {
         metrics.watch_lag.delete_answered(uid, reply == Reply::Deleted, Instant::now());
-        if let Some(dry_run) = sources.dry_run.get().filter(|_| reply == Reply::DryRun) {
-            let state = lock(&sources.state);
-            dry_run.compare(|it, now| it.would_delete(now, &state, &request.target().resource, uid));
-        }
     }
     if is_of_collector {
         sources.refusals.record(request, &reply, with_account_advice);
         log_request(request, &reply);
     }
+    (reply, end)
+}
+
+/// Calls `send` once, with the audit ID for `request`, and tells the observers before and after. A read is not observed,
+/// and gets an empty audit ID. Returns the answer unchanged.
+pub fn observe_write(
+    context: &Context,
+    request: &Request,
+    reason: Option<Reason<'_>>,
+    send: impl FnOnce(&str) -> (Reply, RequestEnd),
+) -> (Reply, RequestEnd) {
+    if let Request::Read(_) = request {
+        return send("");
+    }
+    let audit_id = context.observers.before_write(request, reason);
+    let (reply, end) = send(audit_id.as_ref().map_or("", |id| &id.text));
+    context.observers.notify(&Event::Written {
+        request,
+        reason,
+        audit_id: audit_id.as_ref(),
+        reply: &reply,
+        end,
+    });
     (reply, end)
 }
 

@@ -19,7 +19,6 @@ use gc_client::wire::Parts;
 use gc_client::{Client, DeleteOptions, Error, PatchType, Terminating, Writer};
 use gc_core::Reason;
 use gc_fair::RequestEnd;
-use gc_protection::{Change, Write};
 
 use crate::answer::Answer;
 use crate::context::Context;
@@ -58,7 +57,7 @@ pub(crate) fn send_unless_paused(
 /// from their own reads and not from the graph.
 ///
 /// `parts` selects which parts of the returned object are decoded. `timeout` can only shorten the client's own timeout.
-pub(crate) fn send(
+pub fn send(
     context: &Context,
     request: &Request,
     reason: Reason<'_>,
@@ -72,23 +71,16 @@ pub(crate) fn send(
     })
 }
 
-/// Sends a write of a protection controller at once. These controllers also decide from their own reads.
-pub(crate) fn send_protection(context: &Context, write: &Write, audit_id: &str) -> Answer {
-    let grace = if write.change == Change::EndGracePeriod { Grace::Zero } else { Grace::Default };
-    let (request, mut terminating) = (&write.request, None);
+/// Sends a write at once, for a controller that decides from its own reads, and reports the write itself.
+pub fn send_write(context: &Context, request: &Request, grace: Grace, audit_id: &str) -> Answer {
+    let mut terminating = None;
     let result =
         call(context, request, grace, Parts::WithoutOwners, Duration::MAX, audit_id, &mut terminating);
     Answer { terminating, ..Answer::new(request.target(), result) }
 }
 
-/// Sends a merge patch of a volume or of the trash's Secret at once. It has its preconditions in `metadata`. A dry run
-/// has no writer.
-pub(crate) fn send_merge_patch(
-    writer: Option<&Writer>,
-    target: &Target,
-    patch: &str,
-    audit_id: &str,
-) -> Answer {
+/// Sends a merge patch at once. It must have its preconditions in `metadata`. A dry run has no writer.
+pub fn send_merge_patch(writer: Option<&Writer>, target: &Target, patch: &str, audit_id: &str) -> Answer {
     let Target { resource, namespace, name } = target;
     let result = writer.map_or(Ok(Reply::DryRun), |writer| {
         let writer = writer.with_audit_id(audit_id);
@@ -108,9 +100,10 @@ pub(crate) fn send_merge_patch(
 
 /// The grace period of a DELETE.
 #[derive(Clone, Copy)]
-enum Grace {
+pub enum Grace {
     /// The object's own.
     Default,
+    /// No grace period.
     Zero,
 }
 

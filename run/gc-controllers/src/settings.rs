@@ -1,7 +1,5 @@
 //! The settings of the controllers, as plain data.
 
-use std::time::Duration;
-
 use gc_core::ttl::Profile;
 
 /// Which controllers run, and how.
@@ -17,8 +15,6 @@ pub struct Settings {
     pub is_rate_limited: bool,
     /// One entry for each TTL controller.
     pub ttl: Vec<TtlSettings>,
-    /// `None` if the namespace controller does not run.
-    pub namespaces: Option<NamespaceSettings>,
     /// The initial values of the settings that can change.
     pub reloadable: Reloadable,
 }
@@ -43,13 +39,4 @@ pub struct TtlSettings {
     pub workers: usize,
     /// Whether the objects may be deleted even if they are cluster-scoped.
     pub allows_cluster_scoped: bool,
-}
-
-/// The settings of the namespace controller.
-#[derive(Clone, Copy, Debug)]
-pub struct NamespaceSettings {
-    /// The number of workers.
-    pub workers: usize,
-    /// The minimum time before a deleted namespace is removed.
-    pub finalize_delay: Duration,
 }

@@ -8,7 +8,6 @@ use gc_graph::Uid;
 use gc_queue::{Config, Queue};
 use gc_telemetry::failures::Failures;
 use gc_telemetry::health::Health;
-use gc_telemetry::journal::SharedJournal;
 use gc_telemetry::sources::{GraphChanges, Sources};
 
 use crate::scheduling::Scheduling;
@@ -20,7 +19,6 @@ pub struct ControllerState {
     pub(crate) state: Arc<Mutex<State>>,
     pub(crate) to_delete: Queue<Uid>,
     pub(crate) to_orphan: Queue<Uid>,
-    pub(crate) namespaces: Queue<Uid>,
     pub(crate) scheduling: Arc<Scheduling>,
     /// The origin of [`State::now`].
     pub(crate) start: Instant,
@@ -44,7 +42,6 @@ impl ControllerState {
             state: Arc::new(Mutex::new(State::new(settings.reloadable.options.clone()))),
             to_delete: queue(),
             to_orphan: queue(),
-            namespaces: Queue::default(),
             scheduling: Arc::new(Scheduling::new(settings, start)),
             start,
             reports: Reports { health, failures: Arc::default(), changes: Arc::default() },
@@ -53,22 +50,17 @@ impl ControllerState {
             state: owned.state.clone(),
             to_delete: owned.to_delete.clone(),
             to_orphan: owned.to_orphan.clone(),
-            namespaces: owned.namespaces.clone(),
+            start,
             scheduler: Some(owned.scheduling.clone()),
             changes: owned.reports.changes.clone(),
             health: owned.reports.health.clone(),
-            journal: Arc::new(SharedJournal::starting_at(start)),
             failures: owned.reports.failures.clone(),
             refusals: Arc::default(),
-            bypassed_holds: Arc::default(),
-            dry_run: Arc::default(),
+            would_hold: Arc::default(),
+            safeguards: Arc::default(),
+            reporters: Vec::new(),
         };
         (owned, sources)
-    }
-
-    /// The queue of terminating namespaces, for [`Controllers::start`](crate::Controllers::start).
-    pub fn namespace_queue(&self) -> &Queue<Uid> {
-        &self.namespaces
     }
 }
 

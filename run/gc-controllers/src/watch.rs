@@ -19,7 +19,7 @@ const FAILING_MAX: Duration = Duration::from_secs(60);
 
 /// A thread that lists and watches a resource. After the `Watch` is dropped, the thread exits at its next event.
 #[derive(Debug)]
-pub(crate) struct Watch {
+pub struct Watch {
     /// The thread, which also exits when the client is shut down.
     pub thread: JoinHandle<()>,
     /// Dropping this sender ends the watch. It never sends a message.
@@ -34,7 +34,7 @@ impl Watch {
     /// # Errors
     ///
     /// The thread cannot be started.
-    pub(crate) fn start(
+    pub fn start(
         client: &Client,
         resource: &ApiResource,
         options: ReflectorOptions,
@@ -58,7 +58,7 @@ impl Watch {
 
 /// Tracks whether a watch of a controller other than the garbage collector works.
 #[derive(Debug, Default)]
-pub(crate) struct WatchStatus {
+pub struct WatchStatus {
     is_listed: bool,
     /// When the current series of failures began. `None` while the watch works.
     failing_since: Option<Instant>,
@@ -66,7 +66,7 @@ pub(crate) struct WatchStatus {
 
 impl WatchStatus {
     /// Records an event. Returns whether the resource had already been listed before this event.
-    pub(crate) fn update<O>(&mut self, event: &WatchEvent<O>) -> bool {
+    pub fn update<O>(&mut self, event: &WatchEvent<O>) -> bool {
         let was_listed = self.is_listed;
         match event {
             WatchEvent::Failed(_) => _ = self.failing_since.get_or_insert_with(Instant::now),
@@ -78,18 +78,14 @@ impl WatchStatus {
     }
 
     /// Whether the resource has been listed, and its watch either works or has been failing for less than
-    /// [`FAILING_MAX`].
-    pub(crate) fn works(&self) -> bool {
+    /// a minute.
+    pub fn works(&self) -> bool {
         self.is_listed && self.failing_since.is_none_or(|since| since.elapsed() < FAILING_MAX)
     }
 }
 
 /// Records an event, and logs a failure.
-pub(crate) fn update_status(
-    status: &Mutex<WatchStatus>,
-    resource: &ApiResource,
-    event: &WatchEvent<MetaRef<'_>>,
-) {
+pub fn update_status(status: &Mutex<WatchStatus>, resource: &ApiResource, event: &WatchEvent<MetaRef<'_>>) {
     let mut status = lock(status);
     status.update(event);
     match event {

@@ -86,16 +86,18 @@ impl Action<'_> {
 }
 
 /// The client that sent a request. Its permissions determine which objects the live page shows (R14b).
-pub(crate) enum Viewer<'a> {
+pub enum Viewer<'a> {
     /// A client whom the plain port has admitted, who may see everything.
     Unrestricted,
     /// A user of the secure port.
+    #[allow(missing_docs, reason = "only this crate creates a user")]
+    #[non_exhaustive]
     User { access: &'a Access, user: Value, now: Instant, reviews_left: Cell<u32> },
 }
 
 impl Viewer<'_> {
     /// Whether the client may list `resource`, such as `deployments.apps`. An empty `namespace` means all namespaces.
-    pub(crate) fn may_list(&self, resource: &str, namespace: &str) -> bool {
+    pub fn may_list(&self, resource: &str, namespace: &str) -> bool {
         let (resource, group) = resource.split_once('.').unwrap_or((resource, ""));
         let attributes =
             json!({ "verb": "list", "group": group, "resource": resource, "namespace": namespace });
@@ -103,12 +105,12 @@ impl Viewer<'_> {
     }
 
     /// Whether the client may list all resources in all namespaces.
-    pub(crate) fn may_list_all(&self) -> bool {
+    pub fn may_list_all(&self) -> bool {
         self.may("resourceAttributes", json!({ "verb": "list", "group": "*", "resource": "*" }))
     }
 
     /// Whether the client may get this non-resource URL.
-    pub(crate) fn may_get(&self, path: &str) -> bool {
+    pub fn may_get(&self, path: &str) -> bool {
         self.may("nonResourceAttributes", json!({ "verb": "get", "path": path }))
     }
 

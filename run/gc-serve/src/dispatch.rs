@@ -9,12 +9,13 @@ use crate::guard::{STRANGER, TOKEN_PARAMETER, sent_token};
 use crate::pages::Pages;
 use crate::request::{HEAD_BYTES_MAX, HEADERS_MAX, head_len, parse_query};
 use crate::routes::{health_check, page};
-use crate::{live_page, verbosity};
+use crate::verbosity;
 
 /// These endpoints need no authentication, so that the kubelet can probe them.
 const HEALTH_CHECKS: [&str; 3] = ["/healthz", "/livez", "/readyz"];
 
-pub(crate) const FOREIGN_HOST: &str =
+/// The reason of the 403 for a request whose `Host` is not local; see [`is_local`].
+pub const FOREIGN_HOST: &str =
     "use localhost or an IP address in the URL; other names may belong to a hostile web site";
 
 /// Authorizes a request, given its action and its `Authorization` header. It is not called for health checks, or for
@@ -59,7 +60,7 @@ pub(crate) fn answer(bytes: &[u8], pages: &Pages, is_trusted: IsTrusted<'_>, adm
     if !pages.is_secure && !allows_any_host && !values("host").all(is_local) {
         return Answer::error(403, FOREIGN_HOST);
     }
-    let file = live_page::file(path);
+    let file = pages.parts.iter().find_map(|part| part.file(path));
     let is_public = allows_any_host || file.is_some();
     if !pages.is_secure && !is_public && !is_trusted(token.as_deref()) {
         return Answer { head_only: method == "HEAD", ..Answer::error(403, STRANGER) };
@@ -84,8 +85,10 @@ pub(crate) fn answer(bytes: &[u8], pages: &Pages, is_trusted: IsTrusted<'_>, adm
             return health_check(path, &query, pages, &|| is_trusted(token.as_deref()));
         }
         match admit(Action::get(path), authorization) {
-            Ok(viewer) => live_page::data(path, &query, pages, &viewer)
-                .unwrap_or_else(|| page(path, &query, &accepts, pages)),
+            Ok(viewer) => {
+                let of_part = pages.parts.iter().find_map(|part| part.page(path, &query, &viewer));
+                of_part.unwrap_or_else(|| page(path, &query, &accepts, pages))
+            }
             Err(refusal) => refusal,
         }
     };
@@ -98,7 +101,7 @@ pub(crate) fn answer(bytes: &[u8], pages: &Pages, is_trusted: IsTrusted<'_>, adm
 
 /// Whether a `Host` header is `localhost` or an IP address. This prevents DNS rebinding: a hostile web site could
 /// resolve its name to a loopback address, and read the pages through the browser of a user who has forwarded the port.
-pub(crate) fn is_local(host: &[u8]) -> bool {
+pub fn is_local(host: &[u8]) -> bool {
     let host = std::str::from_utf8(host).unwrap_or_default();
     let name = host.rsplit_once(':').filter(|(_, port)| port.bytes().all(|it| it.is_ascii_digit()));
     let name = name.map_or(host, |(name, _)| name);

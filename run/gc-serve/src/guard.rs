@@ -10,7 +10,7 @@ use crate::request::{Query, parameter};
 /// The parameter of a URL that carries the token.
 pub(crate) const TOKEN_PARAMETER: &str = "token";
 /// The reason of the 403 for everybody else.
-pub(crate) const STRANGER: &str = "this page is only for root and for the user who has started the program; others \
+pub const STRANGER: &str = "this page is only for root and for the user who has started the program; others \
     need ?token=TOKEN in the address, with the token that the program has logged or printed at its start";
 
 const ROOT: u32 = 0;
@@ -84,7 +84,7 @@ impl Guard {
     }
 
     /// Whether the client of `stream`, who has sent `token`, may read all pages.
-    pub(crate) fn admits(&self, stream: &TcpStream, token: Option<&str>) -> bool {
+    pub fn admits(&self, stream: &TcpStream, token: Option<&str>) -> bool {
         token.is_some_and(|token| self.is_token(token)) || self.trusts(|| peer::user_of(stream))
     }
 
@@ -103,7 +103,7 @@ impl Guard {
 }
 
 /// The token of a request, from its URL or its `Authorization` header.
-pub(crate) fn sent_token<'r>(query: &'r Query, authorization: &'r [u8]) -> Option<&'r str> {
+pub fn sent_token<'r>(query: &'r Query, authorization: &'r [u8]) -> Option<&'r str> {
     parameter(query, TOKEN_PARAMETER).or_else(|| bearer_token(authorization))
 }
 

@@ -1,6 +1,7 @@
 #![forbid(unsafe_code)]
 #![warn(unreachable_pub)]
-//! The HTTP server of gc-daemon: health checks, metrics, debug pages and the live page, with TLS and access control.
+//! The HTTP server of gc-daemon: health checks, metrics, debug pages and the [`Routes`] of optional parts, with TLS and
+//! access control.
 //!
 //! It uses only the standard library, httparse and rustls, because its task is simple: the only request body is a
 //! number, each page is a string, and each connection is closed after one response. There are two such servers. The
@@ -15,24 +16,21 @@ mod dispatch;
 #[cfg(test)]
 mod fuzz;
 mod guard;
-mod live_page;
 mod pages;
 mod peer;
-mod relay;
 mod request;
 mod routes;
 mod server;
-mod socket;
-mod storage_probe;
-mod trash;
+pub mod socket;
 mod verbosity;
 
-pub use access::Access;
+pub use access::{Access, Viewer};
+pub use answer::{Answer, EVENTS, HTML, JSON};
 pub use certificate::{Certificate, CertificateError, Files, TlsSettings, TlsVersion};
-pub use guard::Guard;
-pub use live_page::commands::WriteCommand;
-pub use pages::{FlagValues, Pages, ToConfig};
-pub use relay::{PluginPages, ReadPast, ReadWhy, relay};
+pub use dispatch::{FOREIGN_HOST, is_local};
+pub use guard::{Guard, STRANGER, sent_token};
+pub use pages::{FlagValues, Pages, Routes, ToConfig};
+pub use request::{HEADERS_MAX, Query, parameter, parse_query};
 pub use server::{Port, SECURE_CONNECTIONS_MAX, Security, Server};
 
 // The example in the README runs as a test.

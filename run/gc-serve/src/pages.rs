@@ -1,16 +1,16 @@
 //! The data that the pages show.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-use gc_client::{Client, Config};
 use gc_graph::{Coordinate, Uid};
 use gc_telemetry::metrics::Metrics;
 use gc_telemetry::sources::Sources;
 use gc_threads::lock;
 
-use crate::storage_probe::StorageProbe;
+use crate::access::Viewer;
+use crate::answer::Answer;
+use crate::request::Query;
 
 /// The number of pages that are served concurrently, not counting health checks. This is enough for a scraper and two
 /// users. The limit bounds memory, because each dump of a large graph can take hundreds of megabytes.
@@ -22,10 +22,24 @@ pub type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
 /// Converts flag values to the keys and values of an equivalent configuration file.
 pub type ToConfig = fn(BTreeMap<String, String>) -> BTreeMap<String, String>;
 
+/// The pages of an optional part.
+pub trait Routes: Send + Sync {
+    /// Its lines for the page `/`.
+    fn index(&self) -> &'static str;
+
+    /// A file that everybody may read, so it must have no data of the cluster. `None` if `path` is not such a file.
+    fn file(&self, _path: &str) -> Option<Answer> {
+        None
+    }
+
+    /// The page for a client who may get `path`. `None` if the part has no such page.
+    fn page(&self, path: &str, query: &Query, viewer: &Viewer<'_>) -> Option<Answer>;
+}
+
 /// The data sources from which the server renders its pages.
 #[derive(Clone)]
 pub struct Pages {
-    /// The state, the queues, the health and the journal.
+    /// The state, the queues and the health.
     pub(crate) sources: Sources,
     /// The metrics that `/metrics` serves.
     pub metrics: Arc<Metrics>,
@@ -39,19 +53,9 @@ pub struct Pages {
     pub(crate) to_config: ToConfig,
     /// True on the secure port. There the `Host` header is not checked.
     pub(crate) is_secure: bool,
-    /// True in the process of `kubectl gc ui`.
-    pub(crate) is_in_plugin: bool,
     /// The commit that `/statusz` names.
     pub(crate) commit: &'static str,
-    /// The name of the cluster on the live page; empty if it is not known.
-    pub(crate) cluster: String,
-    /// The only namespace that is watched; empty for all.
-    pub(crate) watched_namespace: String,
-    /// Reads until when a volume is kept. Another instance may be the one that keeps it.
-    pub(crate) client: Option<Client>,
-    pub(crate) storage: Arc<StorageProbe>,
-    /// The value of `--trash-dir`.
-    pub(crate) trash: Option<PathBuf>,
+    pub(crate) parts: Vec<Arc<dyn Routes>>,
 }
 
 impl Pages {
@@ -65,7 +69,6 @@ impl Pages {
     ) -> Pages {
         let state = Arc::clone(&sources.state);
         let graph_dot: GraphDot = Arc::new(move |uids| lock(&state).graph().dot(uids));
-        let cluster = String::new();
         Pages {
             sources,
             metrics,
@@ -74,42 +77,21 @@ impl Pages {
             flags,
             to_config,
             is_secure: false,
-            is_in_plugin: false,
             commit: "unknown",
-            cluster,
-            watched_namespace: String::new(),
-            client: None,
-            storage: Arc::default(),
-            trash: None,
+            parts: Vec::new(),
         }
     }
 
-    /// Makes the live page say until when volumes are kept, and serves the encrypted files in `directory`.
+    /// Also serves the pages of these optional parts.
     #[must_use]
-    pub fn with_trash(self, client: &Client, directory: Option<PathBuf>) -> Pages {
-        Pages { client: Some(client.clone()), trash: directory, ..self }
-    }
-
-    /// Makes the live page speak of `kubectl gc ui`, and not of a gc-daemon, which the cluster may not have.
-    #[must_use]
-    pub fn in_plugin(self) -> Pages {
-        Pages { is_in_plugin: true, ..self }
+    pub fn with_parts(self, parts: Vec<Arc<dyn Routes>>) -> Pages {
+        Pages { parts, ..self }
     }
 
     /// Makes `/statusz` name the commit that the program was built from.
     #[must_use]
     pub fn of_commit(self, commit: &'static str) -> Pages {
         Pages { commit, ..self }
-    }
-
-    /// Makes the live page name the cluster of `config`: by its context and the address of its API server.
-    #[must_use]
-    pub fn of_cluster(self, config: &Config) -> Pages {
-        let cluster = match config.context() {
-            "" => config.server().to_owned(),
-            context => format!("{context} ({})", config.server()),
-        };
-        Pages { cluster, watched_namespace: config.watched_namespace().into(), ..self }
     }
 }
 

@@ -3,7 +3,7 @@
 /// The maximum size of a request's head, from the first byte to the blank line. Browsers send less than 2 KiB.
 pub(crate) const HEAD_BYTES_MAX: usize = 8 * 1024;
 /// The maximum number of request headers, which sizes httparse's buffer. A browser sends about 20.
-pub(crate) const HEADERS_MAX: usize = 64;
+pub const HEADERS_MAX: usize = 64;
 
 /// The length of a request's head, including the blank line that ends it. `None` if the head is incomplete.
 pub(crate) fn head_len(request: &[u8]) -> Option<usize> {
@@ -11,14 +11,14 @@ pub(crate) fn head_len(request: &[u8]) -> Option<usize> {
 }
 
 /// The decoded parameters of a URL.
-pub(crate) type Query = [(String, String)];
+pub type Query = [(String, String)];
 
 /// The first value of a parameter.
-pub(crate) fn parameter<'q>(query: &'q Query, name: &str) -> Option<&'q str> {
+pub fn parameter<'q>(query: &'q Query, name: &str) -> Option<&'q str> {
     query.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
 }
 
 /// Splits a query such as `a=1&b` into decoded pairs. A broken escape stays as it is.
-pub(crate) fn parse_query(query: &str) -> Vec<(String, String)> {
+pub fn parse_query(query: &str) -> Vec<(String, String)> {
     form_urlencoded::parse(query.as_bytes()).into_owned().collect()
 }

@@ -1,11 +1,9 @@
-//! Maps each path to its page. The live page and the verbosity have their own modules.
+//! Maps each path to its page. The verbosity has its own module, and optional parts have their own pages.
 
 use std::time::{Duration, Instant};
 
-use gc_explain::Remaining;
 use gc_graph::Uid;
 use gc_telemetry::metrics;
-use gc_telemetry::sources::Sources;
 use gc_telemetry::status::{HoldFilter, Status};
 use gc_threads::lock;
 
@@ -21,7 +19,6 @@ const GRAPHVIZ: &str = "text/vnd.graphviz";
 const INDEX: &str = "\
 gc-daemon, the Kubernetes garbage collector
 
-/ui         a page for the browser: what is deleted, what waits, and why
 /healthz    whether the process lives (as /livez)
 /livez      whether the process lives; ?verbose lists the checks
 /readyz     whether it collects; ?verbose lists the checks
@@ -32,23 +29,16 @@ gc-daemon, the Kubernetes garbage collector
             the ownership graph in DOT; ?uid=UID (up to 100 of them) for the part around these objects
 /debug/controllers/garbagecollector/graph
             the same, under the name that older versions of Kubernetes use
-/debug/journal
-            why objects were deleted or changed, the newest first, in JSON;
-            ?uid=UID, or ?resource=pods&namespace=NAMESPACE&name=NAME, or ?auditID=ID
-/debug/journal/deleted
-            the deleted objects and their root causes, the oldest first, in JSON; ?since=SECONDS,
-            ?namespace=NAMESPACE, ?because=TYPE/NAME or UID, ?search=TEXT, ?limit=N, ?continue=TOKEN
-/debug/remaining
-            the objects that block the deletion of ?uid=UID, in JSON
-/debug/trash
-            the files of --trash-dir, in JSON; ?file=NAME for the encrypted frames of one;
-            ?key=ID for those of a search, with ?from=SECONDS, ?to=SECONDS, ?namespaces=LIST, ?tags=TAGS, ?before=NAME
 /flagz      the flags that are in effect, also those from --config
 /configz    the same in JSON, which --config can read
 /statusz    the version, the commit, and when gc-daemon was started
 /debug/flags/v
             PUT changes how much is logged: the body 4, or ?to=4, has the effect of -v 4
 ";
+
+fn index(pages: &Pages) -> String {
+    std::iter::once(INDEX).chain(pages.parts.iter().map(|part| part.index())).collect()
+}
 
 /// Renders `/statusz`, with some of the fields that Kubernetes' own components show there.
 fn statusz(uptime: Duration, commit: &str) -> String {
@@ -79,10 +69,10 @@ pub(crate) fn health_check(
 
 /// Renders the page for an authorized request. `accepts` says whether the client has asked for a media type.
 pub(crate) fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pages: &Pages) -> Answer {
-    let Pages { sources: Sources { journal, .. }, metrics, graph_dot, .. } = pages;
+    let Pages { sources, metrics, graph_dot, .. } = pages;
     let flags = || lock(&pages.flags).clone();
     match path {
-        "/" => Answer::ok(PLAIN_TEXT, INDEX.to_owned()),
+        "/" => Answer::ok(PLAIN_TEXT, index(pages)),
         "/status" => status(query, accepts(JSON), pages),
         "/metrics" => {
             let (content_type, page) = if accepts("application/openmetrics-text") {
@@ -103,19 +93,7 @@ pub(crate) fn page(path: &str, query: &Query, accepts: &dyn Fn(&str) -> bool, pa
         }
         "/flagz" => Answer::ok(PLAIN_TEXT, flags().iter().map(|(key, it)| format!("{key}={it}\n")).collect()),
         "/configz" => Answer::json(&(pages.to_config)(flags())),
-        "/statusz" => Answer::ok(PLAIN_TEXT, statusz(journal.now(), pages.commit)),
-        "/debug/journal" => match journal.find(query) {
-            Ok(records) => Answer::json(&records),
-            Err(error) => Answer::error(400, &error.to_string()),
-        },
-        "/debug/journal/deleted" => {
-            match journal.deleted_with_volumes(&pages.sources.state, query, &|_, _| true) {
-                Ok(deletions) => Answer::json(&deletions),
-                Err(error) => Answer::error(400, &error.to_string()),
-            }
-        }
-        "/debug/trash" => crate::trash::page(query, pages),
-        "/debug/remaining" => Answer::json(&remaining(query, pages)),
+        "/statusz" => Answer::ok(PLAIN_TEXT, statusz(sources.start.elapsed(), pages.commit)),
         _ => Answer::error(404, "no such page; / lists them"),
     }
 }
@@ -132,14 +110,4 @@ fn status(query: &Query, accepts_json: bool, pages: &Pages) -> Answer {
         "text" => Answer::ok(PLAIN_TEXT, status().to_string()),
         other => Answer::error(400, &format!("unknown format {other:?}; use json or text")),
     }
-}
-
-/// The objects that block the deletion of a terminating object, for `kubectl gc why` (X1c).
-fn remaining(query: &Query, pages: &Pages) -> Option<Remaining> {
-    let uid = Uid::new(parameter(query, "uid")?);
-    let state = lock(&pages.sources.state);
-    let remaining = Remaining::new(&state, &uid, pages.sources.journal.now())?;
-    let target = state.graph().get(&uid)?.coordinate();
-    drop(state);
-    Some(Remaining { last_gone_seconds: pages.sources.journal.last_gone_seconds(&target), ..remaining })
 }

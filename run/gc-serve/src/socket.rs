@@ -11,14 +11,15 @@ use crate::verbosity;
 /// handshake, the request, and `discard_unread_input`.
 pub(crate) const HEAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// If a client reads nothing for this long, its connection is closed.
-pub(crate) const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+pub const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time limit for a whole response. It stops clients that read very slowly from occupying a connection.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// Limits the input that `discard_unread_input` reads after the request's head, for example an unwanted body.
 const DISCARDED_BYTES_MAX: usize = 64 * 1024;
 
 /// A connection with read and write deadlines, which also apply to the TLS handshake.
-pub(crate) struct Socket<'s> {
+pub struct Socket<'s> {
+    /// The connection.
     pub stream: &'s TcpStream,
     /// When the connection was accepted.
     pub start: Instant,
@@ -54,8 +55,8 @@ impl Write for Socket<'_> {
 }
 
 /// Reads the head of a request, and its body if the request sets the verbosity. Returns an incomplete request at EOF,
-/// or after more than [`HEAD_BYTES_MAX`] bytes.
-pub(crate) fn read_request(stream: &mut impl Read) -> io::Result<Vec<u8>> {
+/// or after more than 8 KiB.
+pub fn read_request(stream: &mut impl Read) -> io::Result<Vec<u8>> {
     let (mut request, mut buffer) = (Vec::new(), [0; 1024]);
     loop {
         let count = match stream.read(&mut buffer) {
@@ -70,7 +71,8 @@ pub(crate) fn read_request(stream: &mut impl Read) -> io::Result<Vec<u8>> {
     }
 }
 
-pub(crate) fn send(stream: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
+/// Writes all bytes, and flushes the stream.
+pub fn send(stream: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
     stream.write_all(bytes)?;
     stream.flush()
 }

@@ -25,7 +25,7 @@ pub const FLUSH_WITHIN: Duration = Duration::from_millis(300);
 
 /// A bounded queue of lines, which a background thread writes.
 #[derive(Debug)]
-pub(crate) struct Backlog {
+pub struct Backlog {
     /// The channel is unbounded, but `BACKLOG_BYTES_MAX` limits its contents.
     queue: Sender<Entry>,
     /// The size of the lines that are queued or are being written.
@@ -49,7 +49,7 @@ impl Backlog {
     /// # Errors
     ///
     /// The system could not start a thread.
-    pub(crate) fn start(
+    pub fn start(
         thread: &str,
         lost: Arc<AtomicU64>,
         write: impl FnMut(&[u8]) + Send + 'static,
@@ -64,7 +64,7 @@ impl Backlog {
     }
 
     /// Queues one line, or drops and counts it if the queue is full. Never blocks.
-    pub(crate) fn send(&self, line: Vec<u8>) {
+    pub fn send(&self, line: Vec<u8>) {
         let length = line.len();
         let bytes = self.bytes.fetch_add(length, Ordering::Relaxed);
         if BACKLOG_BYTES_MAX < bytes + length || self.queue.send(Entry::Line(line)).is_err() {
@@ -74,7 +74,7 @@ impl Backlog {
     }
 
     /// Blocks until all queued lines are written. Returns false on a timeout.
-    pub(crate) fn drain(&self, within: Duration) -> bool {
+    pub fn drain(&self, within: Duration) -> bool {
         let (written, is_written) = bounded(1);
         self.queue.send(Entry::Flush(written)).is_ok() && is_written.recv_timeout(within).is_ok()
     }

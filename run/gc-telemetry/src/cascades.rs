@@ -15,10 +15,6 @@ use crate::problems::{Hold, HoldFilter, Problem, Problems, current_time};
 /// The annotation of the leader election Lease in which a user can confirm held cascades without `kubectl gc`.
 pub const RELEASE_ANNOTATION: &str = HeldCascade::RELEASE_ANNOTATION;
 
-/// Size thresholds for large cascades, in objects (R5h). `/metrics` counts the cascades above each threshold, and
-/// `/status` lists those above the first.
-pub(crate) const LARGE: [usize; 3] = [100, 1_000, 10_000];
-
 /// The maximum number of resources that a message lists. Those with the most objects come first.
 const NAMED_RESOURCES_MAX: usize = 10;
 

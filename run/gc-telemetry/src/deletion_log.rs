@@ -9,11 +9,10 @@ use std::time::{Duration, Instant};
 use gc_api::{OwnerReference, Reply, Request, Target, list_names};
 use gc_client::Terminating;
 use gc_core::Reason;
-use gc_journal::journal::PastCascade;
 use gc_threads::lock;
 use log::{Level, debug, info, log_enabled};
 
-use crate::journal::SharedJournal;
+use crate::observer::{Event, Observers};
 
 /// The number of deletions that are logged individually before the rate limit applies. Most cascades are smaller.
 const BURST: u32 = 200;
@@ -23,8 +22,6 @@ const LINE_EVERY: Duration = Duration::from_millis(200);
 const SUMMARY_EVERY: Duration = Duration::from_secs(10);
 /// The maximum number of resources that a summary lists. Those with the most deletions come first.
 const NAMED_RESOURCES_MAX: usize = 10;
-/// The maximum number of cascading deletions that are logged after a summary, largest first.
-const NAMED_CASCADES_MAX: usize = 5;
 /// The maximum number of owners that the log names for a deleted object.
 const NAMED_OWNERS_MAX: usize = 5;
 
@@ -70,24 +67,20 @@ impl DeletionLog {
     }
 
     /// Logs the summary if it is due. Call this about once per second.
-    pub fn tick(&self, journal: &SharedJournal) {
-        self.log_summary(journal, SUMMARY_EVERY);
+    pub fn tick(&self, observers: &Observers) {
+        self.log_summary(observers, SUMMARY_EVERY);
     }
 
     /// Logs the summary even if it is not due yet. Call this at shutdown.
-    pub fn flush(&self, journal: &SharedJournal) {
-        self.log_summary(journal, Duration::ZERO);
+    pub fn flush(&self, observers: &Observers) {
+        self.log_summary(observers, Duration::ZERO);
     }
 
-    fn log_summary(&self, journal: &SharedJournal, age_min: Duration) {
+    fn log_summary(&self, observers: &Observers, age_min: Duration) {
         let Some(lines) = lock(&self.limiter).summary(Instant::now(), age_min) else { return };
         lines.iter().for_each(|line| info!("{line}"));
-        // Log the largest cascades of the period that the summary covers. That period can be a little longer than
-        // `SUMMARY_EVERY`, because `tick` runs only about once per second.
-        let cascades = journal.cascades(SUMMARY_EVERY + Duration::from_secs(2));
-        for PastCascade { owner, objects, .. } in cascades.iter().take(NAMED_CASCADES_MAX) {
-            info!("{objects} objects are gone so far because of the deletion of {owner}");
-        }
+        // The period can be a little longer than `SUMMARY_EVERY`, because `tick` runs only about once per second.
+        observers.notify(&Event::DeletionsSummarized(SUMMARY_EVERY + Duration::from_secs(2)));
     }
 }
 

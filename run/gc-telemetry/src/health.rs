@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use gc_api::list_names;
@@ -14,10 +14,7 @@ use gc_client::ApiResource;
 use gc_threads::lock;
 
 use crate::account::{Account, WriteAccess};
-use crate::cascades::WouldHold;
 use crate::problems::{Problem, Problems, current_time};
-use crate::safeguards::Safeguards;
-use crate::volumes::VolumeReports;
 
 /// After this time without a heartbeat, the event loop is considered stuck, and `/livez` and `/readyz` fail. The loop
 /// normally sends a heartbeat every second, and restarting the process loses no work (S6).
@@ -36,9 +33,6 @@ pub struct Health {
     last_beat: Mutex<Instant>,
     workers_stuck_for: Mutex<Duration>,
     state: Mutex<State>,
-    would_hold: WouldHold,
-    safeguards: Arc<Safeguards>,
-    volumes: Mutex<VolumeReports>,
     account: Mutex<Account>,
 }
 
@@ -80,11 +74,13 @@ pub struct State {
 pub struct Failure(pub String);
 
 /// The health fields of `/status`.
-pub(crate) struct Summary {
+pub struct Summary {
+    /// Why `/readyz` fails; empty if it succeeds.
     pub not_ready: String,
-    pub leader: Option<String>,
+    pub(crate) leader: Option<String>,
+    /// The kinds that cannot be listed or watched.
     pub failing_kinds: Problems,
-    pub malformed_objects: Problems,
+    pub(crate) malformed_objects: Problems,
 }
 
 /// A watched kind.
@@ -107,9 +103,6 @@ impl Health {
             last_beat: Mutex::new(now),
             workers_stuck_for: Mutex::default(),
             state: Mutex::new(state),
-            would_hold: WouldHold::default(),
-            safeguards: Arc::default(),
-            volumes: Mutex::default(),
             account: Mutex::default(),
         }
     }
@@ -117,10 +110,6 @@ impl Health {
     /// Locks the state, to read or set its fields.
     pub fn state(&self) -> MutexGuard<'_, State> {
         lock(&self.state)
-    }
-
-    pub(crate) fn volumes(&self) -> MutexGuard<'_, VolumeReports> {
-        lock(&self.volumes)
     }
 
     pub(crate) fn account(&self) -> MutexGuard<'_, Account> {
@@ -145,7 +134,8 @@ impl Health {
         state.ready_since.get_or_insert_with(Instant::now);
     }
 
-    pub(crate) fn ready_since(&self) -> Option<Instant> {
+    /// When garbage collection first started.
+    pub fn ready_since(&self) -> Option<Instant> {
         self.state().ready_since
     }
 
@@ -162,16 +152,6 @@ impl Health {
     /// Whether this instance runs with `--dry-run`, so that it neither deletes nor keeps anything.
     pub fn is_dry_run(&self) -> bool {
         self.state().is_dry_run
-    }
-
-    /// The cascades that a dry run would have held.
-    pub fn would_hold(&self) -> &WouldHold {
-        &self.would_hold
-    }
-
-    /// The settings that protect data, and how they compare with the leader's.
-    pub fn safeguards(&self) -> &Arc<Safeguards> {
-        &self.safeguards
     }
 
     /// Records whether this instance waits to become the leader.
@@ -310,7 +290,7 @@ impl Health {
     }
 
     /// The health fields of `/status`.
-    pub(crate) fn status(&self, now: Instant) -> Summary {
+    pub fn status(&self, now: Instant) -> Summary {
         let failed = self.readyz(now).checks.into_iter().find_map(|check| check.result.err());
         let state = self.state();
         let failing = state.kinds.iter().filter(|(_, kind)| !kind.is_listed || !kind.error.is_empty());

@@ -15,8 +15,8 @@
 //! warning.
 //!
 //! The targets are `gc_client` and `gc_daemon`, with their modules. `gc_daemon` stands for gc-controllers, gc-serve,
-//! gc-telemetry and gc-threads too. Other libraries log only warnings and errors, even with `RUST_LOG=trace`. Their
-//! other messages may contain request headers, including a token.
+//! gc-telemetry, gc-threads and the optional parts too. Other libraries log only warnings and errors, even with
+//! `RUST_LOG=trace`. Their other messages may contain request headers, including a token.
 
 mod line;
 mod logger;

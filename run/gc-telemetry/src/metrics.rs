@@ -7,19 +7,16 @@
 //! only object name in a label.
 
 mod clients;
-mod observed;
-mod page;
 mod process;
 mod queues;
 mod registry;
 mod state;
 #[cfg(test)]
 mod tests;
-mod trash;
 mod ttl;
 
 use std::fmt;
-use std::sync::{Arc, MutexGuard};
+use std::sync::MutexGuard;
 use std::time::{Duration, Instant};
 
 use gc_api::{Propagation, Request};
@@ -32,18 +29,13 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 
 use crate::account::Account;
-use crate::deletion_log::DeletionLog;
 use crate::lag::WatchLag;
-use crate::observed::ObservedDeletions;
 use crate::sources::Sources;
-use crate::volumes::VolumeReports;
 use clients::Clients;
-use observed::ObservedCollector;
 use process::ProcessCollector;
 use queues::QueueCollector;
 use registry::{Labels, register};
 use state::StateCollector;
-pub use trash::TrashMetrics;
 pub use ttl::TtlMetrics;
 
 /// The content type of [`Metrics::open_metrics`].
@@ -56,14 +48,8 @@ pub const PROMETHEUS_TEXT_CONTENT_TYPE: &str = prometheus_text::CONTENT_TYPE;
 pub struct Metrics {
     /// Measures how far the watches are behind.
     pub watch_lag: WatchLag,
-    /// Logs deletions, and summarizes them when they exceed the rate limit.
-    pub deletion_log: DeletionLog,
-    /// Logs and counts the deletions that the watches show.
-    pub observed: Arc<ObservedDeletions>,
     /// The metrics of the TTL controllers.
     pub ttl: TtlMetrics,
-    /// The metrics of the trash.
-    pub trash: TrashMetrics,
     registry: Registry,
     /// Counts discoveries that failed or returned no resources. When garbage collection starts or resumes, the counter
     /// also increases by the number of kinds that have not been listed or are not being watched.
@@ -82,8 +68,6 @@ pub struct Metrics {
     pub watch_failures: Counter,
     /// Kubernetes Events that were dropped because of a limit or an error.
     pub events_dropped: Counter,
-    /// Terminating pods whose grace period was ended, because their Node does not exist.
-    pub ended_pods: Counter,
     /// Deletions and patches that were skipped in dry-run mode.
     pub dry_run_writes: Counter,
     /// Set to 1 while the `--config` file is invalid, or has changes that need a restart.
@@ -109,7 +93,6 @@ impl Metrics {
             "gc_events_dropped",
             "Events not posted: too many waiting, too many on one object, or refused by the server",
         );
-        let ended_pods = counter("gc_nodeless_pods_ended", "Terminating pods without a Node that were ended");
         let dry_run_writes =
             counter("gc_dry_run_writes", "Deletions and patches that --dry-run has not sent");
         let dry_run_holds = counter(
@@ -139,17 +122,15 @@ impl Metrics {
         let build = register(&mut registry, "gc_build_info", help, Family::default());
         let help = "1 if the file of --config is invalid or has changes that need a restart, else 0";
         let config_outdated = register(&mut registry, "gc_config_outdated", help, Gauge::default());
-        let observed = Arc::new(ObservedDeletions::new(Arc::clone(&sources.bypassed_holds)));
-        registry.register_collector(Box::new(ObservedCollector(Arc::clone(&observed))));
+        for reporter in &sources.reporters {
+            reporter.register_metrics(&mut registry);
+        }
         registry.register_collector(Box::new(QueueCollector(sources.clone())));
         registry.register_collector(Box::new(StateCollector(sources.clone())));
         registry.register_collector(Box::new(ProcessCollector::starting_now()));
         Metrics {
             watch_lag,
-            deletion_log: DeletionLog::default(),
-            observed,
             ttl: TtlMetrics::register(&mut registry),
-            trash: TrashMetrics::register(&mut registry),
             registry,
             sync_errors,
             requests,
@@ -163,7 +144,6 @@ impl Metrics {
             watch_restarts,
             watch_failures,
             events_dropped,
-            ended_pods,
             dry_run_writes,
             config_outdated,
             dry_run_holds,
@@ -208,11 +188,6 @@ impl Metrics {
     /// Locks what the pages and the metrics say about gc-daemon's account.
     pub fn account(&self) -> MutexGuard<'_, Account> {
         self.sources.health.account()
-    }
-
-    /// Locks what `/status` says about the volumes of the trash.
-    pub fn volume_reports(&self) -> MutexGuard<'_, VolumeReports> {
-        self.sources.health.volumes()
     }
 
     /// Like [`Metrics::measure`], for a request that has waited for the rate limit since `began`.

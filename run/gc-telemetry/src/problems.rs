@@ -9,15 +9,17 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 /// The maximum number of items in each section of `/status`. `Failures` also tracks at most this many objects.
-pub(crate) const NAMED_MAX: usize = 100;
+pub const NAMED_MAX: usize = 100;
 
 /// One section of the page: the total number of problems, and up to `NAMED_MAX` of them.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct Problems {
+pub struct Problems {
+    /// The number of all problems, including those that are not listed.
     pub count: usize,
     /// How many of them concern the namespace of a [`HoldFilter`], if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub selected: Option<usize>,
+    /// The listed problems.
     pub items: Vec<Problem>,
 }
 
@@ -43,7 +45,7 @@ impl HoldFilter<'_> {
 
 /// A problem with an object or a kind.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct Problem {
+pub struct Problem {
     /// The name of the object or the kind.
     pub name: String,
     /// When the problem began; empty if that is not known.
@@ -61,19 +63,19 @@ pub(crate) struct Problem {
 /// A held cascade in the JSON of `/status`.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Hold {
-    pub key: String,
-    pub cause: CascadeCause,
-    pub title: String,
-    pub namespace: String,
-    pub objects: usize,
-    pub resources: BTreeMap<String, usize>,
-    pub data: Vec<DataAtStake>,
-    pub would_have_held: bool,
-    pub keep_command: String,
-    pub confirm_command: String,
+pub struct Hold {
+    pub(crate) key: String,
+    pub(crate) cause: CascadeCause,
+    pub(crate) title: String,
+    pub(crate) namespace: String,
+    pub(crate) objects: usize,
+    pub(crate) resources: BTreeMap<String, usize>,
+    pub(crate) data: Vec<DataAtStake>,
+    pub(crate) would_have_held: bool,
+    pub(crate) keep_command: String,
+    pub(crate) confirm_command: String,
     /// The Lease that takes confirmations.
-    pub lease: Option<Coordinate>,
+    pub(crate) lease: Option<Coordinate>,
 }
 
 impl Hold {
@@ -95,18 +97,20 @@ impl Hold {
 }
 
 impl Problems {
-    pub(crate) fn new(count: usize, items: impl IntoIterator<Item = Problem>) -> Problems {
+    /// Lists the first [`NAMED_MAX`] of `count` problems.
+    pub fn new(count: usize, items: impl IntoIterator<Item = Problem>) -> Problems {
         Problems { count, selected: None, items: items.into_iter().take(NAMED_MAX).collect() }
     }
 }
 
 impl Problem {
-    pub(crate) fn of(object: &impl fmt::Display, message: String) -> Problem {
+    /// A problem with `object`, without a time.
+    pub fn of(object: &impl fmt::Display, message: String) -> Problem {
         Problem { name: object.to_string(), message, ..Problem::default() }
     }
 }
 
 /// The current time in RFC 3339 format, without fractional seconds.
-pub(crate) fn current_time() -> String {
+pub fn current_time() -> String {
     format!("{:.0}", Timestamp::now())
 }

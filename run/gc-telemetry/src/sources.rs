@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use gc_core::State;
@@ -10,12 +10,12 @@ use gc_graph::Uid;
 use gc_queue::{Queue, Snapshot};
 use gc_threads::lock;
 
-use crate::bypassed_holds::BypassedHolds;
-use crate::dry_run::DryRun;
+use crate::cascades::WouldHold;
 use crate::failures::Failures;
 use crate::health::Health;
-use crate::journal::SharedJournal;
 use crate::refusals::Refusals;
+use crate::reporter::Reporter;
+use crate::safeguards::Safeguards;
 
 /// What metrics and pages read. The state and the queues belong to the controllers, and only they change them. Clones
 /// refer to the same data.
@@ -27,24 +27,24 @@ pub struct Sources {
     pub to_delete: Queue<Uid>,
     /// The attempt-to-orphan queue.
     pub to_orphan: Queue<Uid>,
-    /// The queue of terminating namespaces.
-    pub namespaces: Queue<Uid>,
+    /// The origin of the times in the state, and in the evidence of attempts.
+    pub start: Instant,
     /// Limits requests and searches. Without it, its counts are 0.
     pub scheduler: Option<Arc<dyn Scheduler>>,
     /// Metrics of the queue between the watches and the graph.
     pub changes: Arc<GraphChanges>,
     /// The health state, including the watched kinds.
     pub health: Arc<Health>,
-    /// The journal, which records why objects were deleted or changed.
-    pub journal: Arc<SharedJournal>,
     /// The objects whose attempts keep failing.
     pub failures: Arc<Failures>,
     /// The resources for which the API server has refused a write.
     pub refusals: Arc<Refusals>,
-    /// The held objects that another client has deleted.
-    pub bypassed_holds: Arc<BypassedHolds>,
-    /// Set if the garbage collector runs as a dry run.
-    pub dry_run: Arc<OnceLock<DryRun>>,
+    /// The cascades that a dry run would have held.
+    pub would_hold: Arc<WouldHold>,
+    /// The settings that protect data, and how they compare with the leader's.
+    pub safeguards: Arc<Safeguards>,
+    /// The optional parts. Set them before the sources are cloned.
+    pub reporters: Vec<Arc<dyn Reporter>>,
 }
 
 impl Sources {
@@ -54,31 +54,32 @@ impl Sources {
             state: Arc::new(Mutex::new(state)),
             to_delete: Queue::default(),
             to_orphan: Queue::default(),
-            namespaces: Queue::default(),
+            start: Instant::now(),
             scheduler: None,
             changes: Arc::default(),
             health: Arc::new(Health::new(Instant::now())),
-            journal: Arc::default(),
             failures: Arc::default(),
             refusals: Arc::default(),
-            bypassed_holds: Arc::default(),
-            dry_run: Arc::default(),
+            would_hold: Arc::default(),
+            safeguards: Arc::default(),
+            reporters: Vec::new(),
         }
     }
 
     /// The metrics of each queue, under the name that the queue has in kube-controller-manager.
-    pub(crate) fn queues(&self) -> [(&'static str, Snapshot); 4] {
+    pub(crate) fn queues(&self) -> Vec<(&'static str, Snapshot)> {
         let mut to_delete = self.to_delete.metrics();
         let mut to_orphan = self.to_orphan.metrics();
         if let Some(scheduler) = &self.scheduler {
             scheduler.count_backlogs(&mut to_delete, &mut to_orphan);
         }
-        [
+        let mut queues = vec![
             ("garbage_collector_attempt_to_delete", to_delete),
             ("garbage_collector_attempt_to_orphan", to_orphan),
             ("garbage_collector_graph_changes", self.changes.metrics()),
-            ("namespace", self.namespaces.metrics()),
-        ]
+        ];
+        queues.extend(self.reporters.iter().filter_map(|reporter| reporter.queue()));
+        queues
     }
 }
 

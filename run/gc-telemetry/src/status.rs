@@ -7,17 +7,15 @@ use std::time::Instant;
 
 use gc_api::{list_names, printable};
 use gc_graph::{Coordinate, Node};
-use gc_journal::journal::PastCascade;
 use gc_threads::lock;
-use gc_verdict::Verdict;
 use serde::Serialize;
 
 use crate::account::WriteAccess;
 pub use crate::problems::HoldFilter;
 use crate::problems::{NAMED_MAX, Problem, Problems};
+use crate::reporter::Sections;
 use crate::safeguards::Comparison;
 use crate::sources::Sources;
-use crate::volumes::TrashStatus;
 use crate::{cascades, foreground};
 
 /// How many objects are named for a kind that is not served.
@@ -38,8 +36,6 @@ pub struct Status {
     /// Whether this is a dry run. If so, waiting owners and held cascades are what would happen without `--dry-run`.
     dry_run: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    verdict: Option<Verdict>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     write_access: Option<WriteAccess>,
     #[serde(skip_serializing_if = "Option::is_none")]
     certificate_expiry: Option<String>,
@@ -54,14 +50,9 @@ pub struct Status {
     waiting_foreground_owners: Problems,
     waiting_orphaned_owners: Problems,
     held_cascades: Problems,
-    /// The held objects that another client has deleted.
-    deleted_held_objects: Problems,
     malformed_objects: Problems,
-    /// The large cascading deletions of the last week. They are reported even without `--cascade-limit`.
-    large_cascades: Problems,
-    /// `None` without `--keep-volumes-for`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    trash: Option<TrashStatus>,
+    #[serde(flatten)]
+    sections: Sections,
     queues: Vec<QueueStatus>,
 }
 
@@ -86,7 +77,7 @@ impl Status {
         Status::filtered(sources, lease, &HoldFilter::default())
     }
 
-    /// Like [`Status::new`], but lists the held deletions that `holds` selects. Its limit applies to the verdict too.
+    /// Like [`Status::new`], but lists the held deletions that `holds` selects. Its limit applies to the optional parts too.
     pub fn filtered(sources: &Sources, lease: Option<&Coordinate>, holds: &HoldFilter<'_>) -> Status {
         let health = sources.health.status(Instant::now());
         let queues = sources.queues().into_iter().map(|(name, queue)| QueueStatus {
@@ -103,9 +94,11 @@ impl Status {
             let message = "unknown, because this instance is not ready; at the last check, none was missing";
             account.write_access = Some(WriteAccess::Unknown(message.into()));
         }
-        let large_cascades = large_cascades(sources);
         let failures = sources.failures.problems();
-        let verdict = sources.dry_run.get().map(|it| it.verdict(sources, holds.limit.unwrap_or(NAMED_MAX)));
+        let mut sections = Sections::default();
+        for reporter in &sources.reporters {
+            reporter.add_status(&mut sections, holds.limit.unwrap_or(NAMED_MAX));
+        }
         let state = lock(&sources.state);
         let graph = state.graph();
         let failing = failures.into_iter().filter_map(|(uid, problem)| {
@@ -124,7 +117,7 @@ impl Status {
         let owners = state.waiting_orphaning(NAMED_MAX).into_iter();
         let owners = owners.map(|owner| Problem::of(&owner, waits_for.clone()));
         let held_cascades = if dry_run {
-            sources.health.would_hold().problems(holds)
+            sources.would_hold.problems(holds)
         } else {
             cascades::problems(state.cascades(), lease, holds)
         };
@@ -134,17 +127,14 @@ impl Status {
             failing_objects: Problems::new(failing.len(), failing),
             refused_resources: sources.refusals.problems(),
             waiting_foreground_owners: foreground::waiting_owners(&state),
-            deleted_held_objects: sources.bypassed_holds.problems(),
             waiting_orphaned_owners: Problems::new(state.watches().orphaning_len(), owners),
             held_cascades,
-            large_cascades,
-            trash: sources.health.volumes().status(),
+            sections,
             queues: queues.collect(),
             not_ready: health.not_ready,
             leader: health.leader,
-            settings: sources.health.safeguards().comparison(),
+            settings: sources.safeguards.comparison(),
             dry_run,
-            verdict,
             write_access: account.write_access,
             certificate_expiry: account.certificate_expiry.map(|time| time.to_string()),
             has_cascade_limit: state.has_cascade_limit(),
@@ -157,15 +147,6 @@ impl Status {
 fn unserved(objects: &[Node<'_>]) -> String {
     let names = list_names(objects, objects.len(), UNSERVED_NAMES_MAX);
     format!("these objects stay until this kind is served: {names}")
-}
-
-fn large_cascades(sources: &Sources) -> Problems {
-    let mut cascades = sources.journal.cascades_of_owners();
-    cascades.retain(|it| cascades::LARGE[0] < it.objects);
-    let describe = |it: &PastCascade| {
-        Problem::of(&it.owner, format!("took {} objects along at {}", it.objects, it.time))
-    };
-    Problems::new(cascades.len(), cascades.iter().map(describe))
 }
 
 impl fmt::Display for Status {
@@ -182,23 +163,7 @@ impl fmt::Display for Status {
         if let Some(settings) = &self.settings {
             writeln!(f, "settings: {}", printable(&settings.to_string()))?;
         }
-        if let Some(trash) = self.trash.as_ref().filter(|trash| !trash.volumes_not_kept.is_empty()) {
-            writeln!(f, "{}", printable(&trash.volumes_not_kept))?;
-        }
-        for class in self.trash.iter().flat_map(|trash| &trash.storage_classes) {
-            writeln!(f, "storage class {}: {}", printable(&class.name), printable(&class.message))?;
-        }
-        if self.trash.as_ref().is_some_and(|trash| trash.is_standby) {
-            writeln!(
-                f,
-                "ask the leader whether the admission policy works, and which volumes need attention"
-            )?;
-        }
-        let volumes = self
-            .trash
-            .as_ref()
-            .filter(|trash| !trash.is_standby)
-            .map(|trash| ("volumes that need attention", &trash.volume_problems));
+        self.sections.head.iter().try_for_each(|line| writeln!(f, "{}", printable(line)))?;
         let (waiting, held) = if self.dry_run {
             writeln!(f, "dry run: this instance deletes nothing, and stops no deletion")?;
             if !self.has_cascade_limit {
@@ -208,9 +173,9 @@ impl fmt::Display for Status {
         } else {
             ("orphaned owners that wait", "deletions that are held")
         };
-        if let Some(verdict) = &self.verdict {
+        if !self.sections.paragraph.is_empty() {
             writeln!(f)?;
-            verdict.lines().iter().try_for_each(|line| writeln!(f, "{}", printable(line)))?;
+            self.sections.paragraph.iter().try_for_each(|line| writeln!(f, "{}", printable(line)))?;
         }
         for (title, problems) in [
             ("kinds that cannot be listed or watched", &self.failing_kinds),
@@ -220,12 +185,10 @@ impl fmt::Display for Status {
             ("owners that wait in foreground deletion", &self.waiting_foreground_owners),
             (waiting, &self.waiting_orphaned_owners),
             (held, &self.held_cascades),
-            ("held objects that others have deleted", &self.deleted_held_objects),
             ("malformed objects", &self.malformed_objects),
-            ("large deletions of the last week", &self.large_cascades),
         ]
         .into_iter()
-        .chain(volumes)
+        .chain(self.sections.lists.iter().map(|(title, problems)| (*title, problems)))
         {
             writeln!(f, "\n{title}: {}", problems.count)?;
             for Problem { name, since, message, .. } in &problems.items {
@@ -304,17 +267,12 @@ mod tests {
 
             deletions that are held: 0
 
-            held objects that others have deleted: 0
-
             malformed objects: 0
-
-            large deletions of the last week: 0
 
             queues
               garbage_collector_attempt_to_delete: 0 ready, 0 delayed, 0 in process
               garbage_collector_attempt_to_orphan: 0 ready, 0 delayed, 0 in process
               garbage_collector_graph_changes: 0 ready, 0 delayed, 0 in process
-              namespace: 0 ready, 0 delayed, 0 in process
         "#]]
         .assert_eq(&status(&sources));
         sources.failures.record(&Uid::new("u"), FAILURES_MIN, None);
@@ -337,6 +295,6 @@ mod tests {
         let sources = Sources::new(State::new(gc_core::Options::default()));
         sources.health.set_ready();
         let status = Status { queues: Vec::new(), ..Status::new(&sources, None) };
-        expect![[r#"{"version":"0.1.0","notReady":"","leader":null,"dryRun":false,"failingKinds":{"count":0,"items":[]},"unservedKinds":{"count":0,"items":[]},"failingObjects":{"count":0,"items":[]},"refusedResources":{"count":0,"items":[]},"waitingForegroundOwners":{"count":0,"items":[]},"waitingOrphanedOwners":{"count":0,"items":[]},"heldCascades":{"count":0,"items":[]},"deletedHeldObjects":{"count":0,"items":[]},"malformedObjects":{"count":0,"items":[]},"largeCascades":{"count":0,"items":[]},"queues":[]}"#]].assert_eq(&serde_json::to_string(&status).unwrap());
+        expect![[r#"{"version":"0.1.0","notReady":"","leader":null,"dryRun":false,"failingKinds":{"count":0,"items":[]},"unservedKinds":{"count":0,"items":[]},"failingObjects":{"count":0,"items":[]},"refusedResources":{"count":0,"items":[]},"waitingForegroundOwners":{"count":0,"items":[]},"waitingOrphanedOwners":{"count":0,"items":[]},"heldCascades":{"count":0,"items":[]},"malformedObjects":{"count":0,"items":[]},"queues":[]}"#]].assert_eq(&serde_json::to_string(&status).unwrap());
     }
 }

@@ -2,7 +2,7 @@
 
 use gc_api::{Outcome, Reply, Request, Step};
 use gc_core::DeleteAttempt;
-use gc_core::recording::{AttemptId, AttemptStep};
+use gc_core::{AttemptId, AttemptStep};
 use gc_fair::{Class, Ending, Work};
 use gc_graph::{Node, Uid};
 

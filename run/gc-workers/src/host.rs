@@ -5,7 +5,7 @@ use std::sync::MutexGuard;
 use std::time::Duration;
 
 use gc_api::{ApiResource, Outcome, Reply, Request};
-use gc_core::recording::AttemptStep;
+use gc_core::AttemptStep;
 use gc_core::{DependentSearch, OrphanAttempt, Reason, State};
 use gc_fair::{Job, RequestEnd, Scheduler, SearchStatus};
 use gc_graph::Uid;

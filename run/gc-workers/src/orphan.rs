@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gc_api::{Outcome, Reply, Request};
-use gc_core::recording::{AttemptId, AttemptStep};
+use gc_core::{AttemptId, AttemptStep};
 use gc_core::{FoundDependents, OrphanAttempt, OrphanStep, Reason, State};
 use gc_fair::{Class, Ending, Job, SearchStatus};
 use gc_graph::Uid;

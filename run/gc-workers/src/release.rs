@@ -4,7 +4,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use gc_api::{Outcome, Reply, Step};
-use gc_core::recording::{AttemptId, AttemptStep};
+use gc_core::{AttemptId, AttemptStep};
 use gc_core::{Reason, ReleaseAttempt};
 use gc_fair::{Class, Job};
 use gc_graph::Uid;

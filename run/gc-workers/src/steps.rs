@@ -4,8 +4,8 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use gc_api::Reply;
+use gc_core::AttemptStep;
 use gc_core::State;
-use gc_core::recording::AttemptStep;
 
 use crate::host::Host;
 

@@ -2,11 +2,13 @@
 #![doc = include_str!("../README.md")]
 
 mod conditions;
+mod input;
 mod kinds;
 mod listing;
 mod namespace;
 mod termination;
 
+pub use input::Input;
 pub use kinds::NamespacedKinds;
 pub use listing::Listing;
 pub use namespace::Namespace;

@@ -16,7 +16,8 @@ use gc_api::ObjectId;
 use gc_client::{Config, Error};
 use gc_daemon::daemon::Observer;
 use gc_print::Renderer;
-use gc_serve::{Guard, PluginPages};
+use gc_relay::PluginPages;
+use gc_serve::Guard;
 use gc_undo::Findings;
 use serde_json::Value;
 
@@ -54,7 +55,7 @@ impl Relay<'_> {
         &self,
         connect: impl Fn() -> io::Result<S> + Clone + Send + 'static,
     ) -> Result<(), Failure> {
-        gc_serve::relay(self.listener, self.guard, connect, &self.pages)
+        gc_relay::relay(self.listener, self.guard, connect, &self.pages)
             .map_err(|error| Failure::new("cannot start a thread").because(error))
     }
 }

@@ -79,7 +79,7 @@ impl Loop<'_> {
     /// Reports only the first count of a cascade. Later counts show how much another collector has left of it.
     fn report_in_dry_run(&self, hold: HeldWithData) {
         let message = cascades::describe_hold_in_dry_run(&hold);
-        if self.health.would_hold().record_hold(hold) {
+        if self.context.metrics.sources().would_hold.record_hold(hold) {
             self.context.metrics.count_hold();
             warn!("{message}");
         }

@@ -29,6 +29,7 @@ use gc_client::Discovery;
 use gc_core::State;
 use gc_core::watches::{GraphBuilder, Input, MonitorId, Output};
 use gc_telemetry::health::{Failure, Health};
+use gc_telemetry::observer;
 use gc_threads::ThreadError;
 use log::{debug, info, warn};
 
@@ -134,8 +135,8 @@ pub fn run_event_loop(
     let ping = gc_threads::spawn("ping", move || client.ping_connections(PING_INTERVAL))?;
     let leadership_changes = election.map_or_else(never, |election| election.changes.clone());
     health.set_not_ready("waiting for discovery");
-    daemon.continue_recording();
     daemon.report_role();
+    daemon.tick_observers();
     let ticks = tick(TICK);
     let mut stop = stop.clone();
     let mut closing_ticks = never();
@@ -201,10 +202,11 @@ struct Loop<'a> {
 }
 
 impl Loop<'_> {
-    /// Applies `input` to the state, and adds it to the recording (R5d).
+    /// Applies `input` to the state, and tells the observers.
+    #[expect(clippy::needless_pass_by_value, reason = "each caller builds the input in place")]
     fn change(&mut self, state: &mut State, input: Input) {
         state.apply_input(&mut self.builder, &input, &mut self.output);
-        self.shared.record(state, || input.into());
+        self.shared.report_applied(state, &input);
     }
 
     fn handle_finding(&mut self, finding: Finding) {
@@ -255,11 +257,12 @@ impl Loop<'_> {
         self.change(&mut self.shared.state(), Input::Discovery(discovery));
     }
 
-    /// Tells the journal whether this instance is the cluster's garbage collector, and the log whether it is a standby.
     fn report_role(&self) {
-        let Context { journal, metrics, settings, .. } = self.context;
-        metrics.observed.set_standby(!self.is_leader);
-        journal.set_collecting(self.is_leader && !self.context.is_dry_run() && settings.collects_garbage);
+        let is_collecting =
+            self.is_leader && !self.context.is_dry_run() && self.context.settings.collects_garbage;
+        self.context
+            .observers
+            .notify(&observer::Event::RoleChanged { is_standby: !self.is_leader, is_collecting });
     }
 
     fn report_leader(&self) {
@@ -326,11 +329,9 @@ impl Loop<'_> {
         }
     }
 
-    /// Begins a new recording file when one is due (R5d).
-    fn continue_recording(&self) {
-        if let Some(recording) = self.context.recording.as_ref().filter(|it| it.needs_file()) {
-            recording.begin_file(&self.shared.state(), &self.builder);
-        }
+    fn tick_observers(&self) {
+        let lock_state = &|| self.shared.state();
+        self.context.observers.notify(&observer::Event::Tick { lock_state, builder: &self.builder });
     }
 
     fn tick(&mut self) {
@@ -348,7 +349,6 @@ impl Loop<'_> {
         if let Some(record) = self.active_record() {
             record.tick();
         }
-        self.continue_recording();
         self.silence.report(&self.context.client, self.health);
         self.watch_report.shortage(self.builder.monitors(), &self.readers);
         self.watch_report.unwatched_kinds(self.builder.monitors());
@@ -359,8 +359,8 @@ impl Loop<'_> {
             self.report_held_cascades(held);
         }
         self.context.metrics.watch_lag.tick(Instant::now());
-        self.context.metrics.deletion_log.tick(&self.context.journal);
-        self.context.journal.tick();
+        self.context.deletion_log.tick(&self.context.observers);
+        self.tick_observers();
         self.update_reports();
         self.malformed.show(self.shared);
         self.health.set_workers_stuck_for(self.shared.workers_stuck_for());
@@ -379,8 +379,7 @@ impl Loop<'_> {
 
     /// Stops all threads (R6).
     fn stop(self, threads: [JoinHandle<()>; 2]) {
-        let sources = self.context.metrics.sources();
-        sources.dry_run.get().inspect(|dry_run| dry_run.end(sources));
+        self.context.observers.notify(&observer::Event::Stopping);
         self.health.set_not_ready("stopping");
         self.shared.stop();
         let (other_workers, mut others) = self.controllers.stop();

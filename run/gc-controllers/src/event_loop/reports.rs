@@ -6,11 +6,6 @@ use crate::workers::drop_all_items;
 impl Loop<'_> {
     /// Call this at each tick, after the check of the leadership.
     pub(super) fn update_reports(&self) {
-        self.context.metrics.observed.tick(&self.context.journal);
-        if let Some(dry_run) = self.context.metrics.sources().dry_run.get() {
-            let state = self.shared.state();
-            dry_run.compare(|it, now| it.tick(now, &state));
-        }
         self.health.set_stalled_kinds(self.readers.stalled());
         self.health.set_standby(!self.is_leader);
         if !self.is_leader {

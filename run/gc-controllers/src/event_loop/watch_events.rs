@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::Receiver;
 use gc_core::watches::Input;
 use gc_queue::Snapshot;
+use gc_telemetry::observer::Event;
 use gc_threads::lock;
 
 use super::Loop;
@@ -36,21 +37,21 @@ impl Loop<'_> {
             {
                 record.handle_event(&event);
             }
-            // Keep the events of a stopped watch out of the journal: another resource may have reused its source ID.
+            // Observers get no events of a stopped watch: another resource may have reused its source ID.
             if self.builder.monitors().get(monitor).is_some() {
-                self.context.metrics.observed.observe(&self.context.journal, &state, monitor.source, &event);
-                if let Some(dry_run) = self.context.metrics.sources().dry_run.get() {
-                    dry_run.compare(|it, now| it.observe(now, &state, monitor.source, &event));
-                }
+                self.context.observers.notify(&Event::Watch {
+                    state: &state,
+                    source: monitor.source,
+                    event: &event,
+                });
             }
             let received_at = at.saturating_duration_since(self.shared.start);
             let input = Input::Watch { monitor, received_at, event };
             state.apply_input(&mut self.builder, &input, &mut self.output);
             let began = std::mem::replace(&mut last, Instant::now());
             record_metrics(&mut received_metrics, count, waited, last.saturating_duration_since(began));
-            if self.context.recording.is_some() {
-                self.shared.record(&state, || input.into());
-            } else if let Input::Watch { event, .. } = input {
+            self.shared.report_applied(&state, &input);
+            if let Input::Watch { event, .. } = input {
                 self.readers.reuse(event);
             }
             if is_large {

@@ -139,7 +139,7 @@ fn apply(shared: &Shared, event: RecordEvent) {
     let mut effects = Vec::new();
     let mut state = shared.state();
     state.apply_record_event(&event, &mut effects);
-    shared.record(&state, || Input::OrphanRecord(event).into());
+    shared.report_applied(&state, &Input::OrphanRecord(event));
     drop(state);
     shared.record_signals.changed.notify_all();
     apply_effects(shared, &mut effects);

@@ -11,8 +11,9 @@ use std::time::Duration;
 use gc_api::{PROOF_AGE_MAX, Reply, Request};
 use gc_client::wire::Parts;
 use gc_client::{ApiResource, Discovery, Fields, MetaRef, ReflectorOptions, WatchEvent};
-use gc_core::recording::ControllerInput;
-use gc_core::ttl::{Attempt, Engine, Job, Limits, Outcome, Profile, Reason, Report, is_scope_eligible};
+use gc_core::ttl::{
+    Attempt, Engine, Input, Job, Limits, Outcome, Profile, Reason, Report, is_scope_eligible,
+};
 use gc_graph::{Coordinate, Uid};
 use gc_queue::Queue;
 use gc_threads::{ThreadError, lock};
@@ -146,10 +147,10 @@ impl TtlController {
             let input = self.context.copy_input(|| {
                 let (resource, job) = (resource.clone(), attempt.job().clone());
                 let profile = self.profile.for_namespace(&job.namespace).into();
-                ControllerInput::JobStep { profile, resource, job, now_ms, reply: reply.clone() }
+                Input::Step { profile, resource, job, now_ms, reply: reply.clone() }
             });
             let step = attempt.step(now_ms, reply);
-            self.context.record(input, || step.to_string());
+            self.context.report_job_decision(input, || step.to_string());
             step
         };
         self.context.run_attempt(step, |request| self.send(request))
@@ -194,9 +195,9 @@ impl TtlController {
                 let input = self.context.copy_input(|| {
                     let profile = self.profile.for_namespace(meta.namespace).into();
                     let fields = meta.fields.to_vec();
-                    ControllerInput::JobObserved { profile, meta: meta.to_owned(), fields }
+                    Input::Observed { profile, meta: meta.to_owned(), fields }
                 });
-                self.context.record(input, || self.profile.verdict(meta).to_string());
+                self.context.report_job_decision(input, || self.profile.verdict(meta).to_string());
                 state.engine.observe(now_ms(), meta, &mut reports);
             }
             WatchEvent::Deleted(meta) => state.engine.delete(now_ms(), &Uid::new(meta.uid)),

@@ -9,11 +9,11 @@ use std::time::Duration;
 use gc_api::Reply;
 use gc_client::wire::Parts;
 use gc_client::{RateToken, Seat};
-use gc_core::recording::{AttemptStep, Entry};
-use gc_core::{DependentSearch, OrphanAttempt, State};
+use gc_core::{AttemptStep, DependentSearch, OrphanAttempt, State};
 use gc_fair::{Job, RequestEnd, Scheduler, SearchStatus};
 use gc_graph::Uid;
 use gc_queue::AddOptions;
+use gc_telemetry::observer::Event;
 use gc_threads::{in_parallel, lock};
 use gc_workers::{Call, Host, Mode, Report, Signal, Threads, take_release_thread};
 
@@ -40,7 +40,7 @@ impl Host for Shared {
         Mode {
             is_dry_run: self.context.is_dry_run(),
             is_rate_limited: self.context.settings.is_rate_limited,
-            is_recording: self.context.recording.is_some(),
+            is_recording: self.context.observers.need_decisions(),
         }
     }
 
@@ -128,7 +128,7 @@ impl Host for Shared {
     }
 
     fn record_step(&self, state: &State, step: AttemptStep) {
-        self.record(state, || Entry::Step(Box::new(step)));
+        self.context.observers.notify(&Event::Step { state, step: &step });
     }
 
     fn report(&self, report: Report<'_>) {

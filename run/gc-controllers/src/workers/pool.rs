@@ -8,6 +8,7 @@ use gc_api::Outcome;
 use gc_fair::{Ending, Job, NextRun};
 use gc_graph::Uid;
 use gc_telemetry::failures::FAILURES_MIN;
+use gc_telemetry::observer::Event;
 use gc_threads::ThreadError;
 use gc_workers::{jobs, queue_now, schedule};
 use log::{debug, trace, warn};
@@ -84,9 +85,10 @@ fn work(shared: &Shared, job: Job) {
         let Some(ending) = attempt(shared, job, &item) else { return item.finish_without_retry() };
         let schedule = schedule(shared, job, &item, &ending, item.num_requeues());
         report(shared, &item, &ending, schedule.attempts);
-        if let Some(dry_run) = shared.context.metrics.sources().dry_run.get().filter(|_| job == Job::Delete) {
-            let state = shared.state();
-            dry_run.compare(|it, now| it.attempt_ended(now, &state, &item, &ending));
+        if job == Job::Delete {
+            let event =
+                Event::DeleteAttemptEnded { lock_state: &|| shared.state(), uid: &item, ending: &ending };
+            shared.context.observers.notify(&event);
         }
         match schedule.next_run {
             NextRun::Never => item.finish_ok(),

@@ -9,13 +9,13 @@ use crossbeam_channel::Sender;
 use gc_api::Finding;
 use gc_core::State;
 use gc_core::orphan_record::RecordEvent;
-use gc_core::recording::Entry;
 use gc_core::watches::Input;
 use gc_fair::Job;
 use gc_graph::Uid;
 use gc_queue::Queue;
 use gc_telemetry::failures::Failures;
 use gc_telemetry::health::Health;
+use gc_telemetry::observer::Event;
 use gc_telemetry::sources::GraphChanges;
 use gc_threads::lock;
 
@@ -104,7 +104,7 @@ impl Shared {
         if self.term.swap(term, Ordering::SeqCst) != term {
             let event = RecordEvent::Elected { capacity: RECORDED_OWNERS_MAX };
             state.apply_record_event(&event, &mut Vec::new());
-            self.record(&state, || Input::OrphanRecord(event).into());
+            self.report_applied(&state, &Input::OrphanRecord(event));
             self.record_signals.wake();
         }
         state
@@ -123,11 +123,9 @@ impl Shared {
         }
     }
 
-    /// Adds a state change to the recording, if `--record` is set. The caller must still hold the state lock.
-    pub(crate) fn record(&self, state: &State, what: impl FnOnce() -> Entry) {
-        if let Some(recording) = &self.context.recording {
-            recording.record(state.now(), what());
-        }
+    /// Tells the observers of a change of the state. The caller must still hold the state lock.
+    pub(crate) fn report_applied(&self, state: &State, input: &Input) {
+        self.context.observers.notify(&Event::Applied { state, input });
     }
 
     /// Whether `--namespaces` excludes this object. An owner that is known only from references is never excluded,

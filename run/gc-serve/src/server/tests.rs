@@ -1,8 +1,8 @@
 use expect_test::{Expect, expect};
-use gc_api::MetaRef;
 use gc_client::{Client, Config, Options, Request};
 use gc_core::State;
-use gc_graph::{SourceId, Uid};
+use gc_graph::Uid;
+use gc_telemetry::health::Health;
 use gc_telemetry::metrics::{self, Metrics};
 use gc_telemetry::sources::Sources;
 use gc_tests::http::Front;
@@ -14,15 +14,37 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::certificate::{Files, TlsSettings};
+use crate::pages::Routes;
+use crate::request::Query;
 use crate::socket::HEAD_TIMEOUT;
+
+/// An optional part with a public file, a page, and a stream of events that say whether the daemon is ready.
+struct Part(Arc<Health>);
+
+impl Routes for Part {
+    fn index(&self) -> &'static str {
+        "/part       an optional part\n"
+    }
+
+    fn file(&self, path: &str) -> Option<Answer> {
+        (path == "/part").then(|| Answer::json(&"file"))
+    }
+
+    fn page(&self, path: &str, _: &Query, _: &Viewer<'_>) -> Option<Answer> {
+        match path {
+            "/part/data" => Some(Answer::json(&"data")),
+            "/part/events" => {
+                Some(Answer::ok(EVENTS, format!("data: {}\n\n", self.0.readyz(Instant::now()).code())))
+            }
+            _ => None,
+        }
+    }
+}
 
 pub(crate) fn pages() -> Pages {
     let sources = Sources::new(State::new(gc_core::Options::default()));
     Pages {
-        watched_namespace: String::new(),
-        client: None,
-        storage: Arc::default(),
-        trash: None,
+        parts: vec![Arc::new(Part(Arc::clone(&sources.health)))],
         sources: sources.clone(),
         lease: None,
         flags: Arc::new(Mutex::new(
@@ -35,9 +57,7 @@ pub(crate) fn pages() -> Pages {
         }),
         to_config: |values| values,
         is_secure: false,
-        is_in_plugin: false,
         commit: "unknown",
-        cluster: "prod".into(),
     }
 }
 
@@ -103,14 +123,10 @@ fn r2_health_checks_and_pages_respond() {
         > HTTP/1.1 200 OK | 
         GET /debug/controllers/garbage-collector-controller/graph
         > HTTP/1.1 200 OK | strict digraph full { // [] | }
-        GET /debug/journal?uid=a&namespace=ns&name=b&resource=pods
-        > HTTP/1.1 200 OK | []
         GET /flagz
         > HTTP/1.1 200 OK | concurrent-gc-syncs=50 | v=0
         GET /status?format=html
         > HTTP/1.1 400 Bad Request | unknown format "html"; use json or text
-        GET /debug/journal?user=a
-        > HTTP/1.1 400 Bad Request | unknown parameter "user"; use uid, resource, namespace, name or auditID
         GET /debug/controllers/garbagecollector/graph?uid=a&uid=b%20%C3%A9+c&other=x&uid
         > HTTP/1.1 200 OK | strict digraph full { // ["a", "b é c", ""] | }
     "#]]);
@@ -123,19 +139,17 @@ fn r13_strangers_get_only_health_and_metrics() {
         Server::start(SocketAddr::from(([127, 0, 0, 1], 0)), pages(), Port::Plain(guard.clone())).unwrap();
     let code = |answer: String| answer.split(' ').nth(1).unwrap().to_owned();
     let token = guard.token();
-    for path in ["/livez", "/healthz", "/metrics", "/ui", "/ui/page.js"] {
+    for path in ["/livez", "/healthz", "/metrics", "/part"] {
         assert_eq!(code(get(&server, path)), "200", "{path}");
     }
-    for path in
-        ["/", "/status", "/flagz", "/statusz", "/debug/journal", "/debug/journal/deleted", "/ui/status"]
-    {
+    for path in ["/", "/status", "/flagz", "/statusz", "/part/data"] {
         assert_eq!(code(get(&server, path)), "403", "{path}");
         assert_eq!(code(get(&server, &format!("{path}?token="))), "403", "{path}");
         assert_eq!(code(get(&server, &format!("{path}?token={token}"))), "200", "{path}");
         let request = format!("GET {path} HTTP/1.1\r\nAuthorization: Bearer {token}\r\n\r\n");
         assert_eq!(code(ask(&server, request.as_bytes())), "200", "{path}");
     }
-    assert_eq!(code(get(&server, "/ui/events")), "403");
+    assert_eq!(code(get(&server, "/part/events")), "403");
     assert_eq!(code(ask(&server, b"PUT /debug/flags/v?to=4 HTTP/1.1\r\n\r\n")), "403");
     assert!(get(&server, "/readyz").contains("failed: reason withheld"));
     assert!(get(&server, &format!("/readyz?token={token}")).contains("failed: starting"));
@@ -229,7 +243,6 @@ fn r2_index_page_lists_all_pages() {
 
         gc-daemon, the Kubernetes garbage collector
 
-        /ui         a page for the browser: what is deleted, what waits, and why
         /healthz    whether the process lives (as /livez)
         /livez      whether the process lives; ?verbose lists the checks
         /readyz     whether it collects; ?verbose lists the checks
@@ -240,92 +253,14 @@ fn r2_index_page_lists_all_pages() {
                     the ownership graph in DOT; ?uid=UID (up to 100 of them) for the part around these objects
         /debug/controllers/garbagecollector/graph
                     the same, under the name that older versions of Kubernetes use
-        /debug/journal
-                    why objects were deleted or changed, the newest first, in JSON;
-                    ?uid=UID, or ?resource=pods&namespace=NAMESPACE&name=NAME, or ?auditID=ID
-        /debug/journal/deleted
-                    the deleted objects and their root causes, the oldest first, in JSON; ?since=SECONDS,
-                    ?namespace=NAMESPACE, ?because=TYPE/NAME or UID, ?search=TEXT, ?limit=N, ?continue=TOKEN
-        /debug/remaining
-                    the objects that block the deletion of ?uid=UID, in JSON
-        /debug/trash
-                    the files of --trash-dir, in JSON; ?file=NAME for the encrypted frames of one;
-                    ?key=ID for those of a search, with ?from=SECONDS, ?to=SECONDS, ?namespaces=LIST, ?tags=TAGS, ?before=NAME
         /flagz      the flags that are in effect, also those from --config
         /configz    the same in JSON, which --config can read
         /statusz    the version, the commit, and when gc-daemon was started
         /debug/flags/v
                     PUT changes how much is logged: the body 4, or ?to=4, has the effect of -v 4
+        /part       an optional part
     "#]]
     .assert_eq(&get(&start(pages()), "/").replace('\r', ""));
-}
-
-#[test]
-fn r14_live_page_has_a_strict_policy() {
-    let page = get(&start(pages()), "/ui").replace('\r', "");
-    let (head, page) = page.split_once("\n\n").unwrap();
-    let policy = head.lines().find(|line| line.starts_with("Content-Security-Policy: "));
-    expect![[r#"
-        Content-Security-Policy: default-src 'none';
-        script-src 'self';
-        style-src 'self';
-        connect-src 'self';
-        base-uri 'none';
-        form-action 'none';
-        frame-ancestors 'none';
-        require-trusted-types-for 'script';
-        trusted-types 'none'"#]]
-    .assert_eq(&policy.unwrap().replace("; ", ";\n"));
-    // The page must not use what its Content-Security-Policy forbids: inline scripts and styles, or other origins.
-    for forbidden in ["<style", "style=", "onclick", "http:", "https:", "//"] {
-        assert!(!page.contains(forbidden), "{forbidden}");
-    }
-}
-
-#[test]
-fn r14_script_never_creates_html() {
-    let server = start(pages());
-    let mut script = String::new();
-    let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/live_page")).unwrap();
-    let names = files.map(|file| file.unwrap().path()).filter(|path| path.extension() == Some("js".as_ref()));
-    let modules: Vec<String> = names.map(|path| path.file_name().unwrap().to_str().unwrap().into()).collect();
-    assert!(modules.contains(&"page.js".into()));
-    for module in modules {
-        let answer = get(&server, &format!("/ui/{module}"));
-        assert!(answer.contains("\r\nContent-Type: text/javascript"), "{module}");
-        script += &answer;
-    }
-    let sinks =
-        ["innerHTML", "outerHTML", "HTML(", "document.write", "eval(", "Function(", "Fragment(", "DOMParser"];
-    for sink in sinks.into_iter().chain(["srcdoc", "javascript:", "trustedTypes", "localStorage", "cookie"]) {
-        assert!(!script.contains(sink), "{sink}");
-    }
-}
-
-#[test]
-fn r14_parts_of_the_page_are_json() {
-    let pages = pages();
-    let meta = MetaRef { name: "<img src=x onerror=alert(1)>", uid: "u", ..MetaRef::default() };
-    let observation = meta.observation(SourceId(0), "rbac.authorization.k8s.io/v1", "ClusterRole");
-    lock(&pages.sources.state).observe(&observation, &mut Vec::new());
-    let server = start(pages);
-    let mut actual = String::new();
-    for path in ["/ui/search?text=img", "/ui/relatives?uid=u", "/ui/deletions"] {
-        let answer = get(&server, path);
-        assert!(answer.contains("\r\nContent-Type: application/json\r\n"), "{answer}");
-        let mut json: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
-        // Remove the timestamp, which differs in each run.
-        json.as_object_mut().and_then(|it| it.remove("since"));
-        actual += &format!("{path}\n> {json}\n");
-    }
-    expect![[r#"
-        /ui/search?text=img
-        > [{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"ClusterRole","name":"<img src=x onerror=alert(1)>","namespace":"","uid":"u"}]
-        /ui/relatives?uid=u
-        > {"isComplete":true,"objects":[{"apiVersion":"rbac.authorization.k8s.io/v1","hiddenDependents":{},"hiddenOwners":0,"kind":"ClusterRole","level":0,"name":"<img src=x onerror=alert(1)>","namespace":"","owners":[],"state":"exists","uid":"u"}]}
-        /ui/deletions
-        > {"causeCount":0,"causes":[],"count":0,"minutes":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}
-    "#]].assert_eq(&actual);
 }
 
 #[test]
@@ -333,19 +268,17 @@ fn r14_event_streams_send_changes_and_block_nobody() {
     use std::io::{BufRead, BufReader};
     let server = start(pages());
     let open = |_| {
-        let stream = connect(&server, b"GET /ui/events HTTP/1.1\r\n\r\n");
+        let stream = connect(&server, b"GET /part/events HTTP/1.1\r\n\r\n");
         let mut lines = BufReader::new(stream).lines().map(Result::unwrap);
         let head: String = lines.by_ref().take_while(|line| !line.is_empty()).collect();
         assert!(head.contains("text/event-stream") && !head.contains("Content-Length"), "{head}");
-        assert!(lines.next().unwrap().contains(r#""notReady":"starting""#));
+        assert!(lines.next().unwrap() == "data: 503");
         lines
     };
     let mut streams: Vec<_> = (0..=CONNECTIONS_MAX).map(open).collect();
     assert!(get(&server, "/metrics").starts_with("HTTP/1.1 200"));
     server.shared.pages.sources.health.set_ready();
-    assert!(
-        streams.pop().unwrap().any(|line| line.starts_with("data: ") && line.contains(r#""notReady":"""#))
-    );
+    assert!(streams.pop().unwrap().any(|line| line == "data: 200"));
 }
 
 #[test]
@@ -377,7 +310,7 @@ fn r14_names_of_other_sites_are_refused() {
         answer.split(' ').nth(1).unwrap().parse::<u16>().unwrap()
     };
     for host in ["localhost", "LOCALHOST:80", "127.0.0.1:10262", "[::1]:10262", "[::1]", "10.0.0.1"] {
-        assert_eq!(code("/ui/stuck", &format!("Host: {host}")), 200, "{host}");
+        assert_eq!(code("/part/data", &format!("Host: {host}")), 200, "{host}");
     }
     for host in ["example.com", "localhost.example.com:80", "127.0.0.1.example.com", "", ":", "a:localhost"] {
         assert_eq!(code("/status", &format!("Host: {host}")), 403, "{host}");
@@ -390,11 +323,10 @@ fn r14_names_of_other_sites_are_refused() {
 fn r14_r13_only_the_files_of_the_page_are_public() {
     let server = start_secure();
     let client = secure_client(server.local_addr);
-    let paths =
-        ["/ui", "/ui/page.js", "/ui/page.css", "/ui/stuck", "/ui/deletions", "/ui/search", "/ui/relatives"];
+    let paths = ["/part", "/part/data", "/part/events"];
     let codes = paths.map(|path| client.send(&Request::get(path, "")).unwrap().code);
     // The API server is unreachable, so all paths that need authorization return 503.
-    assert_eq!(codes, [200, 200, 200, 503, 503, 503, 503]);
+    assert_eq!(codes, [200, 503, 503]);
 }
 
 #[test]

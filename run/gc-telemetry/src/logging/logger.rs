@@ -20,7 +20,7 @@ const STEPS: [(u8, &str); 4] = [
     (8, "trace"),
 ];
 /// The lines that say what a dry run would write.
-const DRY_RUN: &str = "gc_daemon::request_report=info,gc_daemon::deletion_log=info,gc_daemon::protection::report=info,gc_daemon::retention=info,gc_daemon::verdict=info";
+const DRY_RUN: &str = "gc_daemon::request_report=info,gc_daemon::deletion_log=info,gc_daemon::protection::report=info,gc_daemon::retain=info,gc_daemon::verdict=info";
 
 /// Passes each record to the first `env_logger` that accepts it. The filter of an `env_logger` cannot change, so there
 /// is one for each step of the verbosity.

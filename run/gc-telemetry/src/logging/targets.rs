@@ -13,8 +13,13 @@ pub(super) fn is_safe(metadata: &Metadata<'_>) -> bool {
     metadata.level() <= Level::Warn || metadata.target().starts_with(OWN_PREFIX)
 }
 
-/// The target that the log shows for a module. The crates that make up the daemon all appear as `gc_daemon`.
+/// The target that the log shows for a module. The crates that make up the daemon all appear as `gc_daemon`, and the
+/// crate `gc-NAME-run` of an optional part appears as `gc_daemon::NAME`.
 pub(super) fn shown_target(module: &str) -> Cow<'_, str> {
+    let (package, path) = module.split_at(module.find("::").unwrap_or(module.len()));
+    if let Some(name) = package.strip_prefix(OWN_PREFIX).and_then(|name| name.strip_suffix("_run")) {
+        return format!("gc_daemon::{name}{path}").into();
+    }
     let parts = [
         ("gc_controllers", "gc_daemon"),
         ("gc_serve", "gc_daemon::serve"),

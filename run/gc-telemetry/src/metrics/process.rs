@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
-use super::page::Page;
+use crate::metrics_page::Page;
 
 /// Asks the operating system at each scrape.
 #[derive(Debug)]

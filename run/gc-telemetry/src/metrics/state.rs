@@ -1,4 +1,4 @@
-//! The metrics of the graph, the caches, the journal and the watched kinds.
+//! The metrics of the graph, the caches, the watched kinds and the optional parts.
 
 use std::fmt;
 
@@ -6,9 +6,8 @@ use gc_threads::lock;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
-use super::page::Page;
 use crate::account::WriteAccess;
-use crate::cascades::LARGE;
+use crate::metrics_page::Page;
 use crate::sources::Sources;
 
 /// Reads the current values at each scrape.
@@ -19,10 +18,6 @@ impl Collector for StateCollector {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut page = Page(encoder);
         encode_state(&mut page, &self.0)?;
-        let help = "Owners that have taken more than this number of objects along within the last week";
-        let cascades = self.0.journal.cascades_of_owners();
-        let over = |limit| cascades.iter().filter(|it| limit < it.objects).count();
-        page.gauges("gc_large_cascades", help, LARGE.map(|limit| ([("over", limit)], over(limit))))?;
         let help = "Whether the objects of a watched kind have been listed";
         let kinds = self.0.health.kinds().into_iter().map(|(it, is_listed)| {
             ([("group", it.group), ("version", it.version), ("resource", it.resource)], is_listed.into())
@@ -39,16 +34,9 @@ impl Collector for StateCollector {
         let is_denied = matches!(self.0.health.account().write_access, Some(WriteAccess::Denied(_)));
         page.gauge("gc_permissions_missing", help, usize::from(is_denied && !self.0.health.is_dry_run()))?;
         let help = "Settings that protect data, and that differ between this standby and the leader";
-        page.gauge("gc_settings_differing", help, self.0.health.safeguards().differences_len())?;
-        let help = "Objects that another client has deleted while --cascade-limit held them";
-        page.counter("gc_held_objects_deleted", help, self.0.bypassed_holds.count() as u64)?;
+        page.gauge("gc_settings_differing", help, self.0.safeguards.differences_len())?;
         page.gauge("gc_dry_run", "1 with --dry-run, else 0", usize::from(self.0.health.is_dry_run()))?;
-        let help = "Objects that --dry-run would have deleted, and that nobody else has deleted yet";
-        let garbage = self.0.dry_run.get().map_or(0, |dry_run| {
-            let state = lock(&self.0.state);
-            dry_run.compare(|comparison, _| comparison.garbage_len(&state))
-        });
-        page.gauge("gc_dry_run_garbage_objects", help, garbage)
+        self.0.reporters.iter().try_for_each(|reporter| reporter.encode_metrics(&mut page))
     }
 }
 
@@ -84,12 +72,9 @@ fn encode_state(page: &mut Page<'_>, sources: &Sources) -> fmt::Result {
         ("attempt_to_delete_items", sources.to_delete.items_len()),
         ("attempt_to_orphan_items", sources.to_orphan.items_len()),
         ("owners_waiting_for_search", scheduler.map_or(0, |it| it.owners_waiting_for_search())),
-        ("terminating_namespaces", sources.namespaces.items_len()),
-        ("journal", sources.journal.entry_count()),
     ]);
+    let caches = caches.chain(sources.reporters.iter().filter_map(|reporter| reporter.cache_entries()));
     page.gauges("gc_cache_entries", help, caches.map(|(cache, count)| ([("cache", cache)], count)))?;
-    let help = "Entries of the journal that could not be written to --journal-file";
-    page.counter("gc_journal_file_lost_entries", help, sources.journal.lost_count())?;
     let help = "Resources whose requests are not answered in time; objects that depend on them wait";
     // Only a request can show that a resource answers again, and without work none is sent.
     let has_work = !is_standby && 0 < sources.to_delete.items_len() + sources.to_orphan.items_len();

@@ -56,7 +56,6 @@ fn sample_metrics() -> Metrics {
     metrics.watch_failures.inc();
     metrics.events_dropped.inc();
     metrics.set_leader("gc-daemon", true);
-    metrics.trash.set_no_longer_kept([("nas", 2), ("gp3", 0)].into_iter());
     metrics.ttl.begin("jobs.batch");
     metrics.ttl.jobs("jobs.batch", Engine::new(Arc::new(Profile::batch_job()), Limits::default()).counts(0));
     metrics

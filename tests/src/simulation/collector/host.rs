@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use gc_api::{Outcome, Reply, Request};
 use gc_client::Seats;
-use gc_core::recording::AttemptStep;
+use gc_core::AttemptStep;
 use gc_core::{DependentSearch, OrphanAttempt, State};
 use gc_fair::{Job, RequestEnd, Scheduler, SearchSchedule, SearchStatus};
 use gc_graph::Uid;

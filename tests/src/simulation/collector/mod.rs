@@ -15,12 +15,12 @@ use std::time::Duration;
 use gc_api::{Finding, MetaBatch};
 use gc_client::{ApiResource, Discovery, Error, MetaRef, ReflectorOptions, WatchEvent};
 use gc_core::orphan_record::RecordEvent;
-use gc_core::recording::{Entry, Line, Replay, Start};
 use gc_core::watches::{DiscoveryResult, GraphBuilder, MonitorId, Notice, Output, Schedule};
 use gc_core::{DependentSearch, State};
 use gc_fair::Job;
 use gc_graph::fixture::print;
 use gc_graph::{Coordinate, Uid};
+use gc_replay::{Entry, Line, Replay, Start};
 use gc_workers::{Host, Mode};
 use hashbrown::{HashMap, HashSet};
 

@@ -4,7 +4,7 @@ use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, VOLUME_FINALIZER};
 use gc_claims::{ClaimPhase, VolumeClaim};
 use gc_volumes::{
-    self, Advice, Disk, DiskLoss, DriverObject, Fate, PROVISIONER_FINALIZERS, Phase, Problem, RETAIN_WARNING,
+    Advice, Disk, DiskLoss, DriverObject, Fate, PROVISIONER_FINALIZERS, Phase, Problem, RETAIN_WARNING,
     Reclaim, Volume,
 };
 use serde::Deserialize;
@@ -176,7 +176,7 @@ fn in_trash(facts: &Facts, volume: &Volume<'_>, waiting_claim: Option<&Value>) -
     };
     let waiting = waiting_claim.map(ObjectId::of);
     let waiting = waiting.map(|claim| Problem::WaitingClaim { namespace: claim.namespace, name: claim.name });
-    let lacks_evidence = volume.has_recorded(volume::Evidence::None);
+    let lacks_evidence = volume.has_recorded(gc_volumes::Evidence::None);
     let is_blocked = obstacle.is_some() || waiting.is_some() || lacks_evidence;
     let fate = volume.fate(facts.now_s());
     let mut finding =
