@@ -252,7 +252,8 @@ impl Routes for MissingPages {
     }
 
     fn page(&self, path: &str, _query: &Query, _viewer: &Viewer<'_>) -> Option<Answer> {
-        Feature::of_page(path).map(|feature| Answer::error(501, &feature.refusal()))
+        let missing = Feature::of_page(path).filter(|feature| !feature.is_built())?;
+        Some(Answer::error(501, &missing.refusal()))
     }
 }
 

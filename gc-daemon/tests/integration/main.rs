@@ -8,6 +8,7 @@
 mod cached_reads;
 mod operators;
 mod orphan_record;
+mod pages;
 mod process;
 mod world;
 

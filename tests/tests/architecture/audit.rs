@@ -1,4 +1,4 @@
-//! Checks that ARCHITECTURE.md leads an auditor to every write of gc-daemon.
+//! Checks that ARCHITECTURE.md and docs/dev/audit.md lead an auditor to every write of gc-daemon.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -7,11 +7,13 @@ use std::process::Command;
 use crate::imports::{Import, Library};
 use crate::product_lines::product_lines;
 use crate::quoted;
-use crate::tables::{section, table, tables};
-use crate::tree::{crates_of_daemon, read, root};
+use crate::tables::{section, table_of, tables};
+use crate::tree::{Crate, crates, read, root};
 
 const WRITES: &str = "Every write of gc-daemon";
-const ONE_DELETE: &str = "Auditing one DELETE";
+const GUIDE: &str = "docs/dev/audit.md";
+const ALL_FEATURES: &str = "--all-features";
+const NO_FEATURES: &str = "--no-default-features";
 
 /// A file that is compiled into gc-daemon.
 struct Source {
@@ -20,9 +22,16 @@ struct Source {
     imports: BTreeSet<Import>,
 }
 
-fn sources_of_daemon() -> Vec<Source> {
+/// The crates of this repository in the output of [`dependency_tree`].
+fn own_crates(tree: &str) -> Vec<Crate> {
+    let mut linked = crates();
+    linked.retain(|package| tree.contains(&format!("({})", root().join(&package.folder).display())));
+    linked
+}
+
+fn sources_of(tree: &str) -> Vec<Source> {
     let mut sources: Vec<Source> = Vec::new();
-    for first_file in crates_of_daemon().iter().flat_map(|package| package.root_files()) {
+    for first_file in own_crates(tree).iter().flat_map(|package| package.root_files()) {
         for (_, file, imports) in Library::read(&first_file).imports() {
             let path = file.strip_prefix(root()).unwrap().to_owned();
             // One file can have several modules.
@@ -37,10 +46,9 @@ fn sources_of_daemon() -> Vec<Source> {
 
 /// The files under "Sent by", and those that only pass a `Writer` on.
 fn listed_writers() -> BTreeSet<PathBuf> {
-    let tables = tables(&section("ARCHITECTURE.md", WRITES));
-    let [writes, passing_on] = &tables[..] else { panic!("\"{WRITES}\" must have two tables") };
-    let senders =
-        writes.iter().flat_map(|row| quoted(&row[2])).map(|file| Path::new("crates/run").join(file));
+    let writes = table_of("ARCHITECTURE.md", WRITES);
+    let passing_on = table_of(GUIDE, "Who has a Writer");
+    let senders = writes.iter().flat_map(|row| quoted(&row[2])).map(PathBuf::from);
     let others = passing_on.iter().flat_map(|row| quoted(&row[0])).map(PathBuf::from);
     senders.chain(others).collect()
 }
@@ -57,32 +65,63 @@ fn has_writer(code: &str) -> bool {
 fn can_write(source: &Source) -> bool {
     let calls_send = source.path.starts_with("run/gc-controllers")
         && source.imports.contains(&Import::Module(vec!["send".to_owned()]));
-    calls_send || product_lines(&read(&source.path)).iter().any(|line| has_writer(line.code))
+    let imports_send = source.imports.iter().any(|import| match import {
+        Import::External(path) => {
+            matches!(&path[..], [from, name, ..] if from == "gc_controllers" && name.starts_with("send"))
+        }
+        Import::Module(_) => false,
+    });
+    calls_send || imports_send || product_lines(&read(&source.path)).iter().any(|line| has_writer(line.code))
 }
 
 #[test]
 fn only_listed_files_of_gc_daemon_can_write() {
-    let mut sources = sources_of_daemon();
+    let mut sources = sources_of(&dependency_tree(ALL_FEATURES));
     // gc-client defines the `Writer`, and the crates that do no I/O cannot name it.
-    sources.retain(|source| source.path.starts_with("crates/run") || source.path.starts_with("gc-daemon"));
+    sources
+        .retain(|source| ["extras", "gc-daemon", "run"].iter().any(|folder| source.path.starts_with(folder)));
     let writers: BTreeSet<PathBuf> =
         sources.into_iter().filter(can_write).map(|source| source.path).collect();
     let listed = listed_writers();
     let differences: Vec<&PathBuf> = writers.symmetric_difference(&listed).collect();
-    assert!(differences.is_empty(), "\"{WRITES}\" in ARCHITECTURE.md is wrong about {differences:?}");
+    assert!(
+        differences.is_empty(),
+        "\"{WRITES}\" in ARCHITECTURE.md or {GUIDE} is wrong about {differences:?}"
+    );
 }
 
-/// The files and folders that the tables under a heading of ARCHITECTURE.md name.
-fn audited_paths(heading: &str) -> BTreeSet<PathBuf> {
-    let cells: Vec<String> = tables(&section("ARCHITECTURE.md", heading)).concat().concat();
-    let paths = cells.iter().flat_map(|cell| quoted(cell)).filter(|text| text.contains("/src"));
-    let mut found = BTreeSet::new();
-    for path in paths {
-        let places = [PathBuf::from(path), Path::new("crates/run").join(path)];
-        let existing = places.into_iter().find(|place| root().join(place).exists());
-        found.insert(existing.unwrap_or_else(|| panic!("ARCHITECTURE.md: there is no {path}")));
+/// The files and folders that the tables under a heading name.
+fn named_paths(file: &str, heading: &str) -> BTreeSet<PathBuf> {
+    let cells: Vec<String> = tables(&section(file, heading)).concat().concat();
+    cells
+        .iter()
+        .flat_map(|cell| quoted(cell))
+        .filter(|text| text.contains("/src"))
+        .map(PathBuf::from)
+        .collect()
+}
+
+#[test]
+fn named_paths_exist() {
+    for (file, heading) in [
+        ("ARCHITECTURE.md", "How an event leads to a deletion"),
+        ("ARCHITECTURE.md", WRITES),
+        (GUIDE, "One DELETE"),
+        (GUIDE, "How an Orphan deletion ends"),
+    ] {
+        for path in named_paths(file, heading) {
+            assert!(root().join(&path).exists(), "{file}: there is no {}", path.display());
+        }
     }
-    found
+}
+
+#[test]
+fn r15_collector_alone_links_no_optional_crate() {
+    let linked = own_crates(&dependency_tree(NO_FEATURES));
+    assert!(linked.iter().any(|package| package.name == "gc-core"));
+    for package in linked {
+        assert_ne!(package.top_folder(), "extras", "gc-daemon always links {}", package.name);
+    }
 }
 
 /// The third-party crates that gc-daemon links on Linux because of the crates in `used`.
@@ -106,10 +145,10 @@ fn third_party_crates(used: &BTreeSet<String>, tree: &str) -> BTreeSet<String> {
 }
 
 /// Each line has the depth and the name of a crate. Macros and build scripts are not linked.
-fn dependency_tree() -> String {
+fn dependency_tree(features: &str) -> String {
     let mut tree = Command::new(env!("CARGO"));
     tree.args(["tree", "--offline", "--package=gc-daemon", "--edges=normal,no-proc-macro"]);
-    tree.args(["--prefix=depth", "--no-dedupe"]);
+    tree.args(["--prefix=depth", "--no-dedupe", features]);
     let output = tree.output().expect("cargo runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("cargo prints UTF-8")
@@ -124,17 +163,19 @@ fn first_segments(source: &Source) -> impl Iterator<Item = String> {
 
 #[test]
 fn size_of_an_audit_is_documented() {
-    let headings = [ONE_DELETE, WRITES, "How an Orphan deletion ends", "What the decisions rely on"];
-    let all_writes = headings.into_iter().flat_map(audited_paths).collect();
-    let everything = BTreeSet::from([PathBuf::new()]);
-    let scopes = [audited_paths(ONE_DELETE), all_writes, everything];
-    let rows = table("The size of an audit");
+    let everything = || BTreeSet::from([PathBuf::new()]);
+    let scopes = [
+        (named_paths(GUIDE, "One DELETE"), NO_FEATURES),
+        (everything(), NO_FEATURES),
+        (everything(), ALL_FEATURES),
+    ];
+    let rows = table_of(GUIDE, "The size of an audit");
     assert_eq!(rows.len(), scopes.len());
 
-    let sources = sources_of_daemon();
-    let tree = dependency_tree();
     let mut outdated = Vec::new();
-    for (row, scope) in rows.iter().zip(scopes) {
+    for (row, (scope, features)) in rows.iter().zip(scopes) {
+        let tree = dependency_tree(features);
+        let sources = sources_of(&tree);
         let files: Vec<&Source> =
             sources.iter().filter(|source| scope.iter().any(|path| source.path.starts_with(path))).collect();
         let lines: usize = files.iter().map(|source| product_lines(&read(&source.path)).len()).sum();
@@ -149,5 +190,5 @@ fn size_of_an_audit_is_documented() {
             }
         }
     }
-    assert!(outdated.is_empty(), "correct ARCHITECTURE.md: {outdated:#?}");
+    assert!(outdated.is_empty(), "correct {GUIDE}: {outdated:#?}");
 }

@@ -1,37 +1,28 @@
 //! Which crates and modules may use each other.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
 use crate::imports::{Import, Library};
 use crate::product_lines::product_lines;
 use crate::quoted;
-use crate::tables::{section, table, table_of};
-use crate::tree::{Crate, crate_of, crates, crates_of_daemon, read, root, rust_files};
+use crate::tables::{section, table_of};
+use crate::tree::{Crate, crate_of, crates, read, root, rust_files};
 
 pub fn library(folder: &str) -> Library {
     Library::read(&root().join(folder).join("src/lib.rs"))
 }
 
 #[test]
-fn crates_depend_as_the_architecture_says() {
-    let products: Vec<Crate> = crates().into_iter().filter(Crate::is_product).collect();
-    let mut above: BTreeSet<String> = BTreeSet::new();
-    for row in table("Crates") {
-        let name = row[0].trim_start_matches('[').split(']').next().unwrap();
-        let package = products.iter().find(|package| package.name == name).expect(name);
-        let listed =
-            row[2].split(", ").filter(|short| !short.is_empty()).map(|short| format!("gc-{short}")).collect();
-        assert_eq!(
-            package.own_dependencies(),
-            listed,
-            "the dependencies of {name} differ from ARCHITECTURE.md"
-        );
-        assert!(listed.is_subset(&above), "{name} may depend only on the crates above it in the table");
-        above.insert(name.to_owned());
+fn each_crate_is_on_the_map() {
+    for package in crates().into_iter().filter(Crate::is_product) {
+        let (page, link) = match package.folder.strip_prefix("gc-cli/") {
+            Some(folder) => ("gc-cli/README.md", folder),
+            None => ("ARCHITECTURE.md", package.folder.as_str()),
+        };
+        assert!(read(page).contains(&format!("]({link})")), "{page} does not link to {}", package.name);
     }
-    assert_eq!(above, products.into_iter().map(|package| package.name).collect());
 }
 
 #[test]
@@ -118,20 +109,17 @@ fn layers() -> Vec<Vec<String>> {
 fn folders_import_only_downwards() {
     let layers = layers();
     let row_of = |package: &Crate| {
-        let has = |folders: &Vec<String>| folders.iter().any(|it| Path::new(&package.folder).starts_with(it));
-        layers.iter().position(has).expect(&package.folder)
+        layers
+            .iter()
+            .position(|row| row.iter().any(|folder| folder == package.top_folder()))
+            .expect(&package.folder)
     };
     let products: Vec<Crate> = crates().into_iter().filter(Crate::is_product).collect();
     for package in &products {
         for name in package.own_dependencies() {
             let dependency = products.iter().find(|it| it.name == name).expect(&name);
-            let is_exception =
-                package.name == "gc-envtest" && ["gc-daemon", "gc-why-client"].contains(&&*name);
-            assert!(
-                row_of(package) <= row_of(dependency) || is_exception,
-                "{} depends on {name}",
-                package.name
-            );
+            let is_inside = package.top_folder() == dependency.top_folder();
+            assert!(is_inside || row_of(package) < row_of(dependency), "{} depends on {name}", package.name);
         }
     }
 }
@@ -143,22 +131,27 @@ fn packages_are_named_like_their_folders() {
     }
 }
 
-fn is_recording(import: &Import) -> bool {
-    matches!(import, Import::Module(path) if path.first().is_some_and(|it| it == "recording"))
+fn is_attempt_step(import: &Import) -> bool {
+    matches!(import, Import::Module(path) if path.first().is_some_and(|it| it == "attempt_step"))
 }
 
 #[test]
-fn no_decision_depends_on_the_recording() {
+fn no_decision_depends_on_reported_steps() {
     for (module, file, imports) in library("gc-core").imports() {
-        let is_part_of_it = module.first().is_some_and(|it| it == "recording");
-        assert!(is_part_of_it || !imports.iter().any(is_recording), "{} uses the recording", file.display());
+        let is_exempt = module.first().is_none_or(|it| it == "attempt_step");
+        assert!(is_exempt || !imports.iter().any(is_attempt_step), "{} uses attempt_step", file.display());
     }
 }
 
 #[test]
-fn gc_daemon_links_no_crate_of_the_plugin() {
-    for package in crates_of_daemon() {
-        assert!(!package.folder.starts_with("crates/plugin"), "gc-daemon depends on {}", package.name);
+fn r15_one_file_names_the_optional_crates() {
+    let optional: Vec<Crate> =
+        crates().into_iter().filter(|package| package.top_folder() == "extras").collect();
+    for (file, source) in rust_files("gc-daemon/src") {
+        for package in &optional {
+            let is_named = source.contains(&format!("{}::", package.name.replace('-', "_")));
+            assert!(!is_named || file == "gc-daemon/src/extras.rs", "{file} uses {}", package.name);
+        }
     }
 }
 
@@ -168,14 +161,14 @@ fn schedules_or_reports(path: &[String]) -> bool {
     match path.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["gc_fair", "RequestEnd", ..] => false,
         ["gc_fair" | "gc_queue" | "gc_telemetry" | "gc_threads" | "log", ..] => true,
-        ["gc_journal" | "gc_explain", ..] | ["gc_core", "recording", ..] => true,
+        ["gc_core", "AttemptStep", ..] => true,
         _ => false,
     }
 }
 
 #[test]
 fn audited_files_neither_schedule_nor_report() {
-    let rows = table("Auditing one DELETE");
+    let rows = table_of("docs/dev/audit.md", "One DELETE");
     let files: Vec<&str> = rows.iter().flat_map(|row| quoted(&row[0])).collect();
     assert!(files.contains(&"gc-graph/src/verdict.rs"), "the list of files has moved");
     let mut libraries = BTreeMap::new();
@@ -184,7 +177,7 @@ fn audited_files_neither_schedule_nor_report() {
         let (.., imports) = library.imports().find(|(_, path, _)| path.ends_with(file)).expect(file);
         for import in imports {
             let is_external = matches!(&import, Import::External(path) if schedules_or_reports(path));
-            assert!(!is_external && !is_recording(&import), "{file} must not use {import:?}");
+            assert!(!is_external && !is_attempt_step(&import), "{file} must not use {import:?}");
         }
     }
 }

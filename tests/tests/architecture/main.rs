@@ -19,9 +19,9 @@ use crate::product_lines::product_lines;
 use crate::tree::{all_rust_files, crate_of, crates, dependencies, entries, read, root, rust_files};
 
 #[test]
-fn top_level_has_at_most_13_folders() {
+fn top_level_has_at_most_14_folders() {
     let folders: Vec<String> = entries("").into_iter().filter(|path| root().join(path).is_dir()).collect();
-    assert!(folders.len() <= 13, "put new crates below crates/ or tests/: {folders:?}");
+    assert!(folders.len() <= 14, "put a new crate into the folder of its layer: {folders:?}");
 }
 
 /// Resolves `..` in a relative path. Returns an empty path if it leaves the repository.
@@ -362,9 +362,9 @@ fn every_requirement_is_defined_and_tested() {
 }
 
 #[test]
-fn architecture_explains_every_dependency() {
-    let architecture = read("ARCHITECTURE.md");
-    let table = architecture.split_once("## Dependencies").expect("a section on dependencies").1;
+fn every_dependency_is_explained() {
+    let guide = read("docs/dev/audit.md");
+    let table = guide.split_once("## Dependencies").expect("a section on dependencies").1;
     let named: BTreeSet<&str> = table
         .lines()
         .filter_map(|line| line.strip_prefix("| "))
@@ -378,10 +378,10 @@ fn architecture_explains_every_dependency() {
         .filter(|name| !name.starts_with("gc-"))
         .collect();
     for name in &used {
-        assert!(named.contains(name.as_str()), "ARCHITECTURE.md does not say what {name} is for");
+        assert!(named.contains(name.as_str()), "docs/dev/audit.md does not say what {name} is for");
     }
     for name in named {
-        assert!(used.contains(name), "ARCHITECTURE.md speaks of {name}, which is not a dependency");
+        assert!(used.contains(name), "docs/dev/audit.md speaks of {name}, which is not a dependency");
     }
 }
 
@@ -406,7 +406,8 @@ fn r10c_chart_has_the_current_version() {
 
 /// The names of all time series in the snapshot of gc-daemon's metrics, including the series of each histogram.
 fn time_series() -> BTreeSet<String> {
-    let page = read("run/gc-telemetry/tests/metrics.prometheus.txt");
+    let page =
+        read("run/gc-telemetry/tests/metrics.prometheus.txt") + &read("gc-daemon/tests/extra-metrics.txt");
     let types = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));
     types
         .flat_map(|(name, kind)| {

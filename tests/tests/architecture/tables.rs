@@ -9,11 +9,7 @@ pub fn section(file: &str, heading: &str) -> String {
     rest.split("\n## ").next().unwrap().to_owned()
 }
 
-/// The cells of each row of the first table after this heading of ARCHITECTURE.md.
-pub fn table(heading: &str) -> Vec<Vec<String>> {
-    table_of("ARCHITECTURE.md", heading)
-}
-
+/// The cells of each row of the first table after this heading.
 pub fn table_of(file: &str, heading: &str) -> Vec<Vec<String>> {
     tables(&section(file, heading)).swap_remove(0)
 }

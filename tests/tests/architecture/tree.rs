@@ -72,16 +72,23 @@ impl Crate {
         Crate { name: name.to_owned(), folder: folder.to_owned(), manifest }
     }
 
+    pub fn top_folder(&self) -> &str {
+        self.folder.split('/').next().unwrap()
+    }
+
     /// Whether users run or import the crate. The others test and build it.
     pub fn is_product(&self) -> bool {
-        self.folder.starts_with("gc-") || self.folder.starts_with("crates/")
+        !["tests", "xtask"].contains(&self.top_folder())
     }
 
     /// Whether the crate only decides, and does no I/O.
     pub fn is_pure(&self) -> bool {
-        ["crates/decide", "crates/plugin", "crates/report", "gc-core", "gc-graph"]
-            .iter()
-            .any(|folder| Path::new(&self.folder).starts_with(folder))
+        match self.top_folder() {
+            "gc-api" | "gc-core" | "gc-graph" => true,
+            "gc-cli" => self.folder.starts_with("gc-cli/decide/"),
+            "extras" => !self.name.ends_with("-run") && self.name != "gc-trash-store",
+            _ => false,
+        }
     }
 
     /// The crates of this repository that it depends on, except for its tests.
@@ -110,18 +117,4 @@ pub fn crates() -> Vec<Crate> {
 pub fn crate_of(file: &str) -> Crate {
     let around = crates().into_iter().filter(|package| Path::new(file).starts_with(&package.folder));
     around.max_by_key(|package| package.folder.len()).expect(file)
-}
-
-/// gc-daemon, and the crates of this repository that it links.
-pub fn crates_of_daemon() -> Vec<Crate> {
-    let all = crates();
-    let mut linked = BTreeSet::new();
-    let mut unvisited = vec!["gc-daemon".to_owned()];
-    while let Some(name) = unvisited.pop() {
-        let package = all.iter().find(|package| package.name == name).expect(&name);
-        if linked.insert(name) {
-            unvisited.extend(package.own_dependencies());
-        }
-    }
-    all.into_iter().filter(|package| linked.contains(&package.name)).collect()
 }

@@ -82,6 +82,7 @@ fn with_servers() -> Vec<Step> {
         playground().after("test"),
         gctest().after("playground").after("rig"),
         e2e("e2e-rescues", "--only", &RESCUES).after("gctest"),
+        alone().after("e2e-rescues"),
     ]
 }
 
@@ -93,6 +94,8 @@ fn computing() -> Vec<Step> {
         // As `cargo install` builds them: without the features that a build of the whole workspace enables.
         "cargo check --package gc-cli --locked",
         "cargo clippy --package gc-graph --locked -- -D warnings",
+        "cargo build --package gc-daemon --no-default-features --locked",
+        "cp target/debug/gc-daemon target/ci/gc-daemon-alone",
         ".ci/static-program",
     ];
     let simulator = [
@@ -116,6 +119,16 @@ fn computing() -> Vec<Step> {
 fn e2e(name: &'static str, flag: &str, tests: &[&str]) -> Step {
     let command = format!("{GO_MEMORY} {PROGRAMS} {SUITES} e2e {DAEMON} {CLI} {}", repeat_flag(flag, tests));
     Step::new(name, &[&command]).needs(&["tools", "build"])
+}
+
+/// Runs the build of gc-daemon without features.
+fn alone() -> Step {
+    let program = "$PWD/target/ci/gc-daemon-alone";
+    let tests = ["chain_background", "chain_foreground", "chain_orphan", "held_cascade_survives_a_crash"];
+    let cascades =
+        format!("{GO_MEMORY} {SUITES} e2e --daemon {program} {CLI} {}", repeat_flag("--only", &tests));
+    Step::new("alone", &[&format!(".ci/collector-alone {program}"), &cascades])
+        .needs(&["tools", "build", "programs"])
 }
 
 fn playground() -> Step {

@@ -46,6 +46,12 @@ pub(super) fn extra() -> Vec<Step> {
                 "cargo run --package gc-graph --features fixture --example tree --locked",
             ],
         ),
+        // The gate builds gc-daemon with all features, and with none.
+        Step::new(
+            "features",
+            &["for feature in '' journal namespaces page protection recording trash verdict; do \
+               cargo clippy --package gc-daemon --no-default-features --features \"$feature\" --locked -- -D warnings; done"],
+        ),
         Step::new("assumptions", &["cargo xtask assumptions"]),
         Step::new("providers", &[&format!("{PROGRAMS} .ci/test-providers")]).needs(&["tools", "build"]),
         Step::new("reports", &[&format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} --only reports")])
