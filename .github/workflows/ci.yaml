@@ -24,13 +24,13 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - steps: format clippy lint doc audit released-examples programs package k8s-openapi kube-examples
+          - steps: format clippy lint doc audit released-examples programs package k8s-openapi kube-examples features
           - steps: test fuzz playground
           - steps: small-worlds simulate mistakes
           - steps: e2e
           - steps: e2e-answers reports e2e-rescues
           - steps: rig deploy differential e2e-waiting gctest
-          - steps: conformance chaos
+          - steps: conformance chaos alone
           - steps: assumptions providers gctest-oldest
     uses: ./.github/workflows/steps.yaml
     with:
