@@ -1,4 +1,4 @@
-//! Recorded requests to a real kube-apiserver 1.36.3, with its responses. The simulator must give the same responses.
+//! Recorded requests to a real kube-apiserver 1.38.0, with its responses. The simulator must give the same responses.
 //!
 //! Each file in `tests/tests/wire/` is a conversation. Lines with `>` are requests, lines with `<` are responses.
 //! Placeholders replace the values that differ between runs: `uid-1`, `rv-1` (both numbered in order of appearance),

@@ -133,7 +133,8 @@ impl Registry {
             }
             Grace::None => old,
         };
-        Ok(Deleted::Gone(self.remove(actor, resource, &last)))
+        // The response has the version of the deletion, and a dry run has none.
+        Ok(Deleted::Gone(if options.dry_run { last } else { self.remove(actor, resource, &last) }))
     }
 }
 

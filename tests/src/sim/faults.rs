@@ -41,7 +41,7 @@ pub enum Effect {
         /// The header `Retry-After`, in seconds.
         retry_after_s: Option<u32>,
     },
-    /// Returns `404 page not found` in plain text, as for a path that is not served. The request is not carried out.
+    /// Returns `404 page not found` in plain text, as Kubernetes 1.37 does for a path that is not served. The request is not carried out.
     PlainNotFound,
     /// Returns 404 with a `Status` that names the object, although it may exist (kubernetes/kubernetes#98471). The
     /// request is not carried out.
@@ -105,7 +105,7 @@ impl Effect {
                 error.retry_after_s = *retry_after_s;
                 Some(error.into_response())
             }
-            Effect::PlainNotFound => Some(ApiError::page_not_found().into_response()),
+            Effect::PlainNotFound => Some(ApiError::plain_page_not_found().into_response()),
             Effect::NotFound => Some(not_found(request).into_response()),
             Effect::Json(document) => Some(Response::json(201, document)),
             Effect::CutBefore => Some(Response::cut()),

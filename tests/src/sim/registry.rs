@@ -135,8 +135,8 @@ impl Registry {
             .and_then(|()| object::validate_update(&new, &old))
             .map_err(|why| ApiError::invalid(&resource.group, &resource.kind, name, &why))?;
         if is_finished(resource, &new, &old) {
-            self.remove(actor, resource, &old);
-            object::copy_meta(&mut new, &old, "resourceVersion");
+            let removed = self.remove(actor, resource, &old);
+            object::copy_meta(&mut new, &removed, "resourceVersion");
             return Ok(Arc::new(new));
         }
         Ok(self.put_if_changed(actor, resource, &old, new))

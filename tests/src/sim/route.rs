@@ -271,9 +271,7 @@ impl ApiServer {
         let options = DeleteOptions::parse(request)?;
         match self.undo_if(options.dry_run, |server| server.registry.delete(*actor, scope, name, &options))? {
             Deleted::Gone(last) if scope.resource.traits.returns_deleted => call.respond(200, &last),
-            Deleted::Gone(last) => {
-                Ok(form.status(200, &status::deleted(&scope.resource, name, object::uid(&last))))
-            }
+            Deleted::Gone(last) => Ok(form.status(200, &status::deleted(&scope.resource, name, &last))),
             Deleted::Waiting(object) => {
                 call.respond(if options.orphan_dependents == Some(false) { 202 } else { 200 }, &object)
             }

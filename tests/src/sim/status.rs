@@ -42,7 +42,13 @@ impl ApiError {
         ApiError { retry_after_s: Some(seconds), ..self }
     }
 
+    /// The response for a path that is not served.
     pub fn page_not_found() -> ApiError {
+        ApiError::status(404, "NotFound", "404 page not found", Value::Null)
+    }
+
+    /// The same before Kubernetes 1.38, and from many proxies.
+    pub fn plain_page_not_found() -> ApiError {
         ApiError { code: 404, retry_after_s: None, body: ErrorBody::Plain("404 page not found\n") }
     }
 
@@ -160,10 +166,11 @@ pub(crate) enum Named {
 }
 
 /// The `Status` of a completed deletion.
-pub(crate) fn deleted(resource: &Resource, name: &str, uid: &str) -> Value {
+pub(crate) fn deleted(resource: &Resource, name: &str, last: &Value) -> Value {
     let mut details = details(&resource.group, &resource.plural, name);
-    details["uid"] = uid.into();
-    json!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "details": details})
+    details["uid"] = object::uid(last).into();
+    let metadata = json!({"resourceVersion": object::meta_text(last, "resourceVersion")});
+    json!({"kind": "Status", "apiVersion": "v1", "metadata": metadata, "status": "Success", "details": details})
 }
 
 /// The `details` of a `Status`, without empty fields. In most responses, `kind` is the plural name of the resource.
