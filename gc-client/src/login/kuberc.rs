@@ -36,13 +36,10 @@ pub(crate) fn check_plugin(
     command: &Path,
 ) -> Result<(), ConfigError> {
     let variable = environment.get("KUBERC");
-    let is_off = environment.get("KUBECTL_KUBERC").is_some_and(|it| it.eq_ignore_ascii_case("false"));
     let (file, is_named) = match (variable, directory) {
         _ if !flag.as_os_str().is_empty() => (flag.to_owned(), true),
-        (Some(name), _) if name != "off" && !is_off => (PathBuf::from(name), true),
-        (None, Some(directory)) if !is_off && directory.join("kuberc").exists() => {
-            (directory.join("kuberc"), false)
-        }
+        (Some(name), _) if name != "off" => (PathBuf::from(name), true),
+        (None, Some(directory)) if directory.join("kuberc").exists() => (directory.join("kuberc"), false),
         _ => return Ok(()),
     };
     match read(&file) {

@@ -112,7 +112,7 @@ pub const ROWS: &[Row] = &[
         .typed("cm/a --kuberc rc"),
     exec("kuberc: KUBERC=off")
         .setup("kuberc 'credentialPluginPolicy: DenyAll' > .kube/kuberc; export KUBERC=off"),
-    exec("kuberc: KUBECTL_KUBERC=false")
+    denied("kuberc: KUBECTL_KUBERC=false")
         .setup("kuberc 'credentialPluginPolicy: DenyAll' > .kube/kuberc; export KUBECTL_KUBERC=false"),
     connecting("kuberc: DenyAll with a token")
         .setup("kuberc 'credentialPluginPolicy: DenyAll' > .kube/kuberc"),
