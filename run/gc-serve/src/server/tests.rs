@@ -235,7 +235,7 @@ fn r2_index_page_lists_all_pages() {
     expect![[r#"
         HTTP/1.1 200 OK
         Content-Type: text/plain; charset=utf-8
-        Content-Length: 1833
+        Content-Length: 1081
         X-Content-Type-Options: nosniff
         Content-Security-Policy: default-src 'none'
         Cache-Control: no-cache, private
