@@ -12,7 +12,7 @@ use log::warn;
 use serde_json::{Value, json};
 
 use crate::answer::Answer;
-use crate::pages::PAGES_MAX;
+use crate::request::PAGES_MAX;
 
 /// How long a granted permission is cached, as in kube-controller-manager.
 const PERMISSION_TTL: Duration = Duration::from_secs(10);

@@ -12,10 +12,6 @@ use crate::access::Viewer;
 use crate::answer::Answer;
 use crate::request::Query;
 
-/// The number of pages that are served concurrently, not counting health checks. This is enough for a scraper and two
-/// users. The limit bounds memory, because each dump of a large graph can take hundreds of megabytes.
-pub(crate) const PAGES_MAX: usize = 4;
-
 /// The effective value of each flag, by name.
 pub type FlagValues = Arc<Mutex<BTreeMap<String, String>>>;
 

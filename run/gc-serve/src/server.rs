@@ -21,7 +21,8 @@ use crate::certificate::Certificate;
 use crate::client_certificate;
 use crate::dispatch::answer;
 use crate::guard::Guard;
-use crate::pages::{PAGES_MAX, Pages};
+use crate::pages::Pages;
+use crate::request::PAGES_MAX;
 use crate::socket::{Socket, WRITE_TIMEOUT, discard_unread_input, read_request, send};
 
 /// The connection limit of the plain port. Each connection has a thread. At the limit, a new connection evicts one that

@@ -94,7 +94,7 @@ mod tests {
         assert_eq!(
             gate.join(" "),
             "tools format lint build rig test conformance e2e-waiting e2e chaos e2e-answers differential deploy \
-             playground gctest e2e-rescues clippy released-examples programs optimized small-worlds simulate"
+             playground gctest e2e-rescues clippy released-examples programs optimized small-worlds simulate alone"
         );
         assert_eq!(chosen(&["all-worlds"], false).unwrap(), ["optimized", "all-worlds"]);
         assert!(

@@ -35,7 +35,7 @@ pub(super) const CHAOS: [&str; 6] =
 const GO_MEMORY: &str = "GOGC=400 GOMEMLIMIT=2GiB";
 
 pub(super) fn steps(test_command: &str) -> Vec<Step> {
-    [first(test_command), waiting(), with_servers(), computing()].concat()
+    [first(test_command), waiting(), with_servers(), computing(), vec![alone()]].concat()
 }
 
 /// The steps that fail most often, and the builds for later steps.
@@ -82,7 +82,6 @@ fn with_servers() -> Vec<Step> {
         playground().after("test"),
         gctest().after("playground").after("rig"),
         e2e("e2e-rescues", "--only", &RESCUES).after("gctest"),
-        alone().after("e2e-rescues"),
     ]
 }
 
@@ -123,12 +122,8 @@ fn e2e(name: &'static str, flag: &str, tests: &[&str]) -> Step {
 
 /// Runs the build of gc-daemon without features.
 fn alone() -> Step {
-    let program = "$PWD/target/ci/gc-daemon-alone";
-    let tests = ["chain_background", "chain_foreground", "chain_orphan", "held_cascade_survives_a_crash"];
-    let cascades =
-        format!("{GO_MEMORY} {SUITES} e2e --daemon {program} {CLI} {}", repeat_flag("--only", &tests));
-    Step::new("alone", &[&format!(".ci/collector-alone {program}"), &cascades])
-        .needs(&["tools", "build", "programs"])
+    let check = format!("{GO_MEMORY} .ci/collector-alone $PWD/target/ci/gc-daemon-alone");
+    Step::new("alone", &[&check]).needs(&["tools", "build", "programs"]).after("e2e-rescues")
 }
 
 fn playground() -> Step {
