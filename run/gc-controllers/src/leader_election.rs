@@ -93,7 +93,8 @@ impl Leadership {
     /// election is disabled.
     pub(crate) fn describe(&self) -> Option<Result<String, Failure>> {
         let (state, now) = (lock(&self.state), current_time());
-        let is_known = state.known_until.is_some_and(|until| now < until);
+        // An instance that cannot renew the Lease stops leading while it is still the holder.
+        let is_known = state.leader_until.is_none() && state.known_until.is_some_and(|until| now < until);
         match (state.leads(now), state.holder.as_str()) {
             (true, "") => None,
             (true, _) => Some(Ok("this instance is the leader".to_owned())),
@@ -502,6 +503,21 @@ mod tests {
     use gc_tests::sim::{ApiServer, Effect, FaultRule};
 
     use super::*;
+
+    #[test]
+    fn r2b_holder_that_cannot_renew_is_no_standby() {
+        let state = State {
+            leader_until: Some(Duration::ZERO),
+            known_until: Some(Duration::MAX),
+            holder: "this-instance".into(),
+            failure: Some("the Lease: 401".into()),
+            ..State::default()
+        };
+        let leadership = Leadership { state: Mutex::new(state), ..Leadership::default() };
+        let message =
+            "this instance does not lead, and knows of no leader: it cannot read or write the Lease: 401";
+        assert_eq!(leadership.describe(), Some(Err(Failure(message.into()))));
+    }
 
     /// If each response takes longer than the retry period, the next request is always due, so the thread never waits.
     #[test]
