@@ -85,7 +85,10 @@ fn owner_of_an_unserved_version_is_explained() {
         server.handle(Timestamp::now(), &Request::post("/api/v1/namespaces/a/configmaps", &old))
     });
     let error = error_of(&collector, &world.get("/api/v1/namespaces/a/configmaps/old"));
-    assert!(error.contains("gc-daemon only if it was running when the owner was deleted"), "{error}");
+    assert!(
+        error.contains("gc-daemon only if it sees the owner disappear or wait in foreground deletion"),
+        "{error}"
+    );
 }
 
 #[test]

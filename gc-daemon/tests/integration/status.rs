@@ -3,7 +3,7 @@
 use gc_tests::sim::{FaultRule, Method};
 use serde_json::{Value, json};
 
-use crate::world::{World, status};
+use crate::world::{World, blocking_reference, status};
 
 fn section(world: &World, name: &str) -> Value {
     serde_json::from_str::<Value>(&world.daemon.page("/status?format=json").1).unwrap()[name].take()
@@ -27,6 +27,20 @@ fn r2b_foreground_owner_is_listed_with_its_blocker() {
     assert_eq!(section(&world, "waitingForegroundOwners")["count"], 2);
     world.release("cm/end @ns");
     world.until("no owner waits", |world| section(world, "waitingForegroundOwners")["count"] == 0);
+}
+
+#[test]
+fn r2b_foreground_cycle_is_named() {
+    // Only a dry run leaves such a cycle.
+    let world = World::with("cm/a @ns\ncm/b @ns owners=[cm/a!]", &["--dry-run"], |_| {});
+    let owner = world.server(|server| blocking_reference(server, "cm/b @ns"));
+    world.patch("cm/a @ns", &json!({"metadata": {"ownerReferences": [owner]}}));
+    world.delete("cm/a @ns", "Foreground");
+    world.delete("cm/b @ns", "Foreground");
+    world.until("the cycle is named", |world| {
+        first_message(world, "waitingForegroundOwners")
+            .ends_with("in a cycle of objects that block each other")
+    });
 }
 
 #[test]

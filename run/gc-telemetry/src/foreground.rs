@@ -25,10 +25,14 @@ fn describe(state: &State, owner: Node<'_>) -> String {
     fn next<'g>(node: &Node<'g>) -> Option<Node<'g>> {
         node.blocking_dependents().next().filter(|_| node.is_in_foreground_deletion())
     }
-    let Some(end) = std::iter::successors(next(&owner), next).take(DEPTH_MAX).last() else {
+    let chain: Vec<Node<'_>> = std::iter::successors(next(&owner), next).take(DEPTH_MAX).collect();
+    let (Some(first), Some(end)) = (chain.first(), chain.last()) else {
         return "no dependent blocks it, and its finalizer foregroundDeletion has not been removed yet"
             .into();
     };
+    if chain.iter().any(|node| node.uid() == owner.uid()) {
+        return format!("waits at least for {first}, in a cycle of objects that block each other");
+    }
     let finalizers = state.terminating().finalizers(&end.uid()).unwrap_or_default();
     let why = if !end.is_being_deleted() {
         if state.hold_of(&end.uid()).is_some() { "is held" } else { "has not been deleted yet" }.into()

@@ -110,6 +110,14 @@ impl Observer for DryRun {
                 let state = lock(&self.state);
                 self.compare(|comparison, now| comparison.would_delete(now, &state, &target.resource, uid));
             }
+            Event::Written {
+                request: Request::Patch { uid, .. },
+                reason: Some(reason),
+                reply: Reply::DryRun,
+                ..
+            } => {
+                self.compare(|comparison, now| comparison.would_patch(now, uid, reason));
+            }
             Event::DeleteAttemptEnded { lock_state, uid, ending } => {
                 let state = lock_state();
                 self.compare(|comparison, now| comparison.attempt_ended(now, &state, uid, ending));

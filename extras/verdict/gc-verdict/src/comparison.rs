@@ -3,19 +3,21 @@
 use std::time::Duration;
 
 use gc_api::{ApiResource, MetaBatch, MetaRef, WatchEvent};
-use gc_core::State;
+use gc_core::{Reason, State};
 use gc_fair::Ending;
 use gc_fair::memory::shorten;
 use gc_graph::{Node, SourceId, Uid};
 
 use crate::decisions::{Decision, Decisions};
 use crate::deletions::{Deletions, Seen};
+use crate::patches::Patches;
 
 /// What a dry run has decided, and what others have deleted meanwhile. All times have the same arbitrary origin.
 #[derive(Debug, Default)]
 pub struct Comparison {
     pub(crate) decisions: Decisions,
     pub(crate) deletions: Deletions,
+    pub(crate) patches: Patches,
     /// The number of dependents whose deletion only a relist has shown. Their last owner references are unknown.
     pub(crate) unwatched: usize,
 }
@@ -28,6 +30,11 @@ impl Comparison {
         }
         self.decisions.set(now, state.graph(), uid, Some(Decision::Delete));
         self.deletions.forget(uid);
+    }
+
+    /// Records that an attempt has decided to patch an object.
+    pub fn would_patch(&mut self, now: Duration, uid: &Uid, reason: Reason<'_>) {
+        self.patches.add(now, uid, reason);
     }
 
     /// Records how an attempt to delete an object has ended.
@@ -92,6 +99,7 @@ impl Comparison {
     /// Call this about once per second.
     pub fn tick(&mut self, now: Duration, state: &State) {
         self.deletions.tick(now, state);
+        self.patches.prune(state.graph());
     }
 
     /// The number of objects that the dry run would have deleted, and that are still garbage.

@@ -49,7 +49,22 @@ impl Comparison {
 
         let mut gaps = gaps_of_process(conditions, would_have_deleted);
         gaps.extend(gaps_of_objects(&remaining, &provisional, now));
-        let not_compared = not_compared(self, &provisional, conditions);
+        let mut not_compared = not_compared(self, &provisional, conditions);
+
+        // The patch before a DELETE is compared by that DELETE.
+        let mut patches = self.patches.pending(state.graph());
+        patches.retain(|(_, node)| decisions.get(&node.uid()) != Some(&Decision::Delete));
+        let overdue = patches.partition_point(|(since, _)| decisions.due(*since) <= now);
+        if let Some((_, first)) = patches.first().filter(|_| overdue > 0) {
+            not_compared.push(format!(
+                "what would follow the patches of {} that nobody else has made, such as that of {first}",
+                objects(overdue)
+            ));
+        }
+        if overdue < patches.len() {
+            gaps.push(format!("another collector may still patch {}", objects(patches.len() - overdue)));
+        }
+
         let is_certain =
             |it: &&Remaining<'_>| it.is_kept || (it.due <= now && is_watched(it.node, state, conditions));
         let conclusion = if deletions.differences_len > 0 || still_there.iter().any(is_certain) {
@@ -170,6 +185,12 @@ fn not_compared(comparison: &Comparison, provisional: &[Judgment], conditions: &
         lines.push(format!(
             "{} that others deleted before it could read the owners or check --cascade-limit",
             objects(undecided)
+        ));
+    }
+    if let Some((count, first)) = &comparison.patches.changed_otherwise {
+        lines.push(format!(
+            "what would become of {} to which others have left other owners than gc-daemon would, such as {first}",
+            objects(*count)
         ));
     }
     if comparison.unwatched > 0 {

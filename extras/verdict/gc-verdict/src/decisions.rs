@@ -106,6 +106,11 @@ impl Decisions {
         self.len_after_pruning = self.objects.len();
     }
 
+    /// Until when another collector may still be about to do what the dry run has decided at `since`.
+    pub(crate) fn due(&self, since: Duration) -> Duration {
+        self.backlog_seen_at.max(since) + PATIENCE
+    }
+
     /// Call [`Decisions::prune`] first.
     pub(crate) fn fates<'a>(&'a self, state: &'a State) -> Fates<'a> {
         let mut fates = Fates { gone: self.gone, ..Fates::default() };
@@ -122,7 +127,7 @@ impl Decisions {
                 since: *since,
                 decision,
                 is_kept: has_keeper || node.named_owners().next().is_none(),
-                due: self.backlog_seen_at.max(*since) + PATIENCE,
+                due: self.due(*since),
             });
         }
         fates.remaining.sort_unstable_by_key(|it| (it.since, it.node.namespace(), it.node.name()));

@@ -6,6 +6,7 @@ mod comparison;
 mod conclusion;
 mod decisions;
 mod deletions;
+mod patches;
 mod verdict;
 mod wording;
 

@@ -97,9 +97,12 @@ pub(crate) fn still_there(object: &Remaining<'_>, state: &State, now: Duration) 
             )
         });
         parts.extend(mistake.map(|reason| format!("an owner counts as gone, because {reason}")));
-        if let Some(owner) =
-            references.iter().find(|it| state.kinds().resolve(&it.api_version, &it.kind).is_none())
-        {
+        // A new process finds an owner that is still terminating by its UID, in any version.
+        let is_unresolvable = |owner: &&OwnerReference| {
+            let is_gone = state.graph().get(&Uid::new(&owner.uid)).is_none_or(Node::is_virtual);
+            is_gone && state.kinds().resolve(&owner.api_version, &owner.kind).is_none()
+        };
+        if let Some(owner) = references.iter().find(is_unresolvable) {
             parts.push(format!(
                 "a gc-daemon that starts after the owner has gone leaves it, because {} of {} is not served",
                 owner.kind, owner.api_version

@@ -1,6 +1,7 @@
 //! What the verdict says in single cases. Each world begins with ten objects on which both sides agree.
 
 use expect_test::expect;
+use gc_graph::Uid;
 use gc_verdict::Conclusion;
 
 use crate::world::World;
@@ -177,4 +178,43 @@ fn r4b_no_conclusion_while_deletions_may_be_missed() {
     assert_eq!(world.verdict().conclusion(), Conclusion::Differs);
     world.conditions.not_ready = "no API server responds".into();
     assert_eq!(world.verdict().conclusion(), Conclusion::Inconclusive);
+}
+
+#[test]
+fn r4b_terminating_owner_of_an_old_version_keeps_nothing() {
+    let mut world = World::new(false);
+    world.run("put secret/web\nput cm/old owner=secret/web version=v1beta1 blocking");
+    world.run("deleting secret/web finalizer=foregroundDeletion\nlater 60");
+    let text = world.text();
+    assert!(text.contains("shop/old (old): still there") && !text.contains("leaves it"), "{text}");
+}
+
+#[test]
+fn r4b_patch_agrees_only_if_others_make_it() {
+    let after = |script: &str| {
+        let mut world = World::new(false);
+        world.run("put secret/a\nput secret/b\nput pvc/data owner=secret/a owner=secret/b\ngone secret/a");
+        world.run(script);
+        let lines = world.verdict().lines();
+        format!("{:?}: {}\n", world.verdict().conclusion(), lines[4..].join(";").trim())
+    };
+    let scripts = ["put pvc/data owner=secret/b", "later 59", "later 60", "put pvc/data"];
+    expect![[r#"
+        Agrees: 
+        Inconclusive: incomplete: another collector may still patch 1 object
+        AgreesInPart: not compared: what would follow the patches of 1 object that nobody else has made, such as that of PersistentVolumeClaim.v1 shop/data (data)
+        AgreesInPart: not compared: what would become of 1 object to which others have left other owners than gc-daemon would, such as PersistentVolumeClaim.v1 shop/data (data)
+    "#]].assert_eq(&scripts.map(after).concat());
+}
+
+#[test]
+fn r4b_cycle_that_others_leave_is_no_agreement() {
+    let mut world = World::new(false);
+    world.run("put cm/a\nput cm/b owner=cm/a blocking\nput cm/a owner=cm/b blocking");
+    world.run("deleting cm/a finalizer=foregroundDeletion\ndeleting cm/b finalizer=foregroundDeletion");
+    world.attempt(&Uid::new("b"));
+    world.run("later 60");
+    assert_eq!(world.verdict().conclusion(), Conclusion::AgreesInPart, "{}", world.text());
+    world.run("gone cm/a\ngone cm/b");
+    assert_eq!(world.verdict().conclusion(), Conclusion::Agrees);
 }

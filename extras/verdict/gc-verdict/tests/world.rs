@@ -2,7 +2,8 @@
 //!
 //! Each line of a script is `later SECONDS`, `relist TYPE` (a list that finds nothing), `lag TYPE`, `catch-up`, or an
 //! event: `put`, `deleting` or `gone`, then `TYPE/NAME`, and optionally `@NAMESPACE`, `finalizer=NAME`,
-//! `owner=TYPE/NAME` and `version=API_VERSION` for that reference. The UID is the name. `deleting` and `gone` keep what
+//! several `owner=TYPE/NAME`, and `version=API_VERSION` or `blocking` for these references.
+//! The UID is the name. `deleting` and `gone` keep what
 //! the last event had. After `lag`, the events of that type are delivered only at `catch-up`.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "this is test code")]
 
@@ -133,7 +134,7 @@ impl World {
         let option = |prefix| options.iter().find_map(|it| it.strip_prefix(prefix));
         let (short, name) = object.split_once('/').unwrap();
         let mut meta = if verb == "put" {
-            let owner = option("owner=").map(|owner| {
+            let owners = options.iter().filter_map(|it| it.strip_prefix("owner=")).map(|owner| {
                 let (short, name) = owner.split_once('/').unwrap();
                 let api_version = option("version=").unwrap_or("v1").into();
                 let kind = resource(short).1.kind;
@@ -142,6 +143,7 @@ impl World {
                     kind,
                     name: name.into(),
                     uid: name.into(),
+                    block_owner_deletion: options.contains(&"blocking").then_some(true),
                     ..Default::default()
                 }
             });
@@ -149,7 +151,7 @@ impl World {
                 name: name.into(),
                 namespace: option("@").unwrap_or(if short == "ns" { "" } else { "shop" }).into(),
                 uid: name.into(),
-                owner_references: Vec::from_iter(owner),
+                owner_references: owners.collect(),
                 ..ObjectMeta::default()
             }
         } else {
@@ -186,7 +188,7 @@ impl World {
         uids.iter().for_each(|uid| self.attempt(uid));
     }
 
-    fn attempt(&mut self, uid: &Uid) {
+    pub fn attempt(&mut self, uid: &Uid) {
         let mut attempt = DeleteAttempt::new(uid.clone());
         let mut reply = None;
         let outcome = loop {
@@ -200,7 +202,10 @@ impl World {
                     self.comparison.would_delete(self.now, &self.state, &target.resource, &uid);
                     Reply::DryRun
                 }
-                Step::Call(Request::Patch { .. }) => Reply::DryRun,
+                Step::Call(Request::Patch { uid, .. }) => {
+                    self.comparison.would_patch(self.now, &uid, attempt.reason());
+                    Reply::DryRun
+                }
             });
         };
         if let Outcome::Found(finding) = &outcome {

@@ -215,7 +215,7 @@ pub(super) fn rows(view: &View, finding: &Finding, evidence: &Evidence) -> Vec<R
         Evidence::OwnerElsewhere => Reason.says("an owner reference is only valid within a namespace, so such an owner counts as deleted"),
         Evidence::Unserved { is_version, meant } => {
             let reason = match is_version {
-                true => "kube-controller-manager never deletes an object whose owner has such a version, and gc-daemon only if it was running when the owner was deleted",
+                true => "kube-controller-manager never deletes an object whose owner has such a version, and gc-daemon only if it sees the owner disappear or wait in foreground deletion",
                 false => "no garbage collector deletes an object with an owner that it cannot look up",
             };
             let meant = meant.as_ref().map(|it| format!("; did you mean {} in {}?", it.kind, it.api_version));
