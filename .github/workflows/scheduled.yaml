@@ -29,6 +29,7 @@ jobs:
           - steps: soak
           - steps: bench
           - steps: kind
+          - steps: alone-suites
           - steps: kine
           - steps: kubernetes-1-34
           - steps: kubernetes-1-37

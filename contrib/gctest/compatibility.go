@@ -79,6 +79,9 @@ func checkFlags(binary string, args []string) error {
 	if !strings.Contains(string(help), "Usage: gc-daemon") {
 		return nil
 	}
+	if strings.Contains(string(help), "This build lacks the features") {
+		return misfit(binary, "was built without features that gctest needs")
+	}
 	needed := []string{claimProtection, volumeProtection, nodelessPods, "--namespaces", "--namespace-finalize-delay", "--exit-with-stdin"}
 	for _, name := range needed {
 		if strings.Contains(strings.Join(args, " "), name) && !strings.Contains(string(help), name) {

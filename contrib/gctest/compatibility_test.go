@@ -35,7 +35,9 @@ func TestVersionsFitAsInSemanticVersioning(t *testing.T) {
 
 func TestBinaryThatDoesNotFitIsRefused(t *testing.T) {
 	const old = `case $1 in --version) echo gc-daemon ` + version + ` ;; --help) echo "Usage: gc-daemon [OPTIONS]" ;; *) exit 2 ;; esac`
+	small := strings.Replace(old, "Usage:", "This build lacks the features trash. Usage:", 1)
 	for script, problem := range map[string]string{
+		small:                   " was built without features that gctest needs",
 		"echo gc-daemon 99.0.0": " has the version 99.0.0, which does not fit gctest",
 		"echo etcd 3.6.0":       ` is not gc-daemon: --version prints "etcd 3.6.0\n"`,
 		"echo broken; exit 1":   ` does not tell its version (exit status 1, with the output "broken\n")`,

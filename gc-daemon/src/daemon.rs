@@ -238,9 +238,8 @@ fn log_start(flags: &Flags, config: &Config) {
     names.extend(flags.trash.keep_volumes_for.map(|_| "the trash for volumes"));
     names.extend(flags.trash.trash_dir.as_ref().map(|_| "the trash for objects"));
     info!("gc-daemon {VERSION} runs {} against {}{proxy}", names.join(", "), config.server());
-    let missing: Vec<&str> = Feature::missing().map(Feature::name).collect();
-    if !missing.is_empty() {
-        info!("this build lacks the features {}, and their metrics", missing.join(", "));
+    if let Some(names) = Feature::missing_names() {
+        info!("this build lacks the features {names}, and their metrics");
     }
     if !flags.namespaces.is_empty() {
         info!("only objects in these namespaces are changed (--namespaces): {}", flags.namespaces.join(", "));

@@ -23,9 +23,11 @@ impl Feature {
         Feature::Verdict,
     ];
 
-    /// The features that this build lacks.
-    pub(crate) fn missing() -> impl Iterator<Item = Feature> {
-        Feature::ALL.into_iter().filter(|feature| !feature.is_built())
+    /// The list of the features that this build lacks. `None` for the full build.
+    pub(crate) fn missing_names() -> Option<String> {
+        let missing = Feature::ALL.into_iter().filter(|feature| !feature.is_built());
+        let names: Vec<&str> = missing.map(Feature::name).collect();
+        (!names.is_empty()).then(|| names.join(", "))
     }
 
     pub(crate) fn is_built(self) -> bool {

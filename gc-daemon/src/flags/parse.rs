@@ -9,7 +9,7 @@ use clap::{Arg, ArgAction, ArgMatches, CommandFactory, FromArgMatches};
 
 use super::defs::{Flags, long_names};
 use super::exit::Exit;
-use super::missing::missing_feature;
+use super::missing::{missing_feature, without_missing_features};
 use crate::config_file::{self, Contents, FileError};
 use crate::features::Feature;
 
@@ -90,9 +90,8 @@ impl Flags {
     }
 
     fn matches(args: &[OsString]) -> Result<ArgMatches, Exit> {
-        let command = Flags::command().mut_args(|arg| {
+        let command = without_missing_features(Flags::command()).mut_args(|arg| {
             let id = arg.get_id().clone();
-            let arg = if missing_feature(&arg).is_some() { arg.hide(true) } else { arg };
             let is_list = matches!(arg.get_action(), ArgAction::Append);
             if is_list || ONLY_ONCE.contains(&id.as_str()) { arg } else { arg.overrides_with(id) }
         });

@@ -112,6 +112,14 @@ pub(super) fn scheduled() -> Vec<Step> {
         .needs(&["tools", "build"]),
         Step::new("replays", &[&format!("{PROGRAMS} {SUITES} e2e {DAEMON} {CLI} --only public_replays")])
             .needs(&["tools", "build"]),
+        Step::new(
+            "alone-suites",
+            &[
+                &format!("{SUITES} conformance --daemon $PWD/target/ci/gc-daemon-alone --garbage-only"),
+                &format!("{SUITES} differential --daemon $PWD/target/ci/gc-daemon-alone"),
+            ],
+        )
+        .needs(&["tools", "build", "programs"]),
         with_servers("kine", "--storage kine"),
         with_servers("kubernetes-1-34", "--kubernetes 1.34"),
         with_servers("kubernetes-1-37", "--kubernetes 1.37"),

@@ -24,7 +24,9 @@ impl Source {
 
     pub(super) fn of_daemon(daemon: Daemon) -> Result<(Source, State), Failure> {
         let Index { state, .. } = daemon.get("/debug/trash").map_err(|failure| {
-            let is_off = daemon.flag("trash-dir").is_some_and(|directory| directory.is_empty());
+            // A build without the trash has none of its flags, and says so itself.
+            let has_trash = daemon.flag("trash-max-age").is_some_and(|age| !age.is_empty());
+            let is_off = has_trash && daemon.flag("trash-dir").is_some_and(|directory| directory.is_empty());
             if is_off { Failure::new("this gc-daemon runs without --trash-dir") } else { failure }
         })?;
         if state.format == 1 {

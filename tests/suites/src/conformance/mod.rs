@@ -80,11 +80,16 @@ impl Suite {
         let program = daemon.map_or_else(|| Program::Reference(rig.reference()), Program::Daemon);
         let mut launcher = Launcher::new(program, rig.daemon_kubeconfig(), run_dir.path());
         let collector = launcher.start_with(|settings| {
-            settings.duty = Duty::Namespaces;
+            settings.duty = if flags.garbage_only { Duty::Garbage } else { Duty::Namespaces };
             // As in an installation. Deletions with Orphan then use the orphan record.
             settings.add_flags(&["--leader-elect"]);
         })?;
-        let controllers = rig::start_controllers(&rig, CONTROLLERS, run_dir.path())?;
+        let list = if flags.garbage_only {
+            CONTROLLERS.replace("-namespace-controller,", "")
+        } else {
+            CONTROLLERS.into()
+        };
+        let controllers = rig::start_controllers(&rig, &list, run_dir.path())?;
         Ok(Suite { collector, controllers, rig, binary })
     }
 

@@ -305,6 +305,9 @@ pub struct Conformance {
     /// The garbage collector to test; use `reference` (kube-controller-manager) to check that the test setup works
     #[arg(long, value_enum, default_value = "daemon")]
     pub collector: CollectorKind,
+    /// Let kube-controller-manager delete namespaces, for a gc-daemon without the feature `namespaces`
+    #[arg(long)]
+    pub garbage_only: bool,
 }
 
 /// `cargo xtask differential`
