@@ -40,7 +40,7 @@ pub(crate) fn document(state: &State, group: &str, version: &str) -> Result<Resp
         schemas[&resource.kind] = schema(state, resource, version, &kind);
     }
     if paths.is_empty() {
-        return Err(ApiError::plain_page_not_found());
+        return Err(ApiError::page_not_found());
     }
     let document = json!({
         "openapi": "3.0.0",
