@@ -1,5 +1,5 @@
-//! How an optional part observes the collector. An observer gets only shared references, and returns nothing but an
-//! audit ID, so it cannot change a decision or a request.
+//! How an optional part observes the collector. An observer only reads the state. It returns nothing but an audit ID,
+//! so it cannot change a request or its reply.
 
 use std::fmt::Debug;
 use std::sync::{Arc, MutexGuard};
