@@ -1,7 +1,7 @@
 //! Checks that ARCHITECTURE.md and docs/dev/audit.md lead an auditor to every write of gc-daemon.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use crate::imports::{Import, Library};

@@ -7,6 +7,7 @@ use crate::support::collector::Collector;
 use crate::support::failure::{Failure, Result, ensure};
 use crate::support::interrupt::sleep;
 use crate::support::kinds;
+use crate::support::poll::Poll;
 
 /// Short durations, so that the Lease expires quickly.
 const ELECTION_S: [(&str, u32); 3] = [("lease-duration", 6), ("renew-deadline", 4), ("retry-period", 1)];
@@ -45,6 +46,8 @@ pub fn takes_over(world: &mut World<'_>) -> Result<()> {
     fourth.process.signal("STOP")?;
     let garbage = world.garbage(&kinds::config_map(), "after-pause").create()?;
     third.process.signal("CONT")?;
+    // It knows of no leader, and so is not ready, until it has read the Lease again.
+    world.eventually("the former leader is ready", |_| Ok(Poll::done_if_ok(third.page(ROLE))))?;
     world.wait_for_instance_page(&third, ROLE, ON_STANDBY)?;
     sleep(Duration::from_secs(2) * factor(world))?;
     if garbage.state(world.api())?.is_none() {
