@@ -308,6 +308,10 @@ fn dry_run(flags: &Flags, sources: &Sources) -> Option<Arc<gc_verdict_run::DryRu
 /// # Errors
 ///
 /// A one-line message if the recording cannot be read, if a decision differs, or if this build cannot replay.
+#[cfg_attr(
+    not(feature = "recording"),
+    expect(clippy::needless_pass_by_value, reason = "only a build that can replay reads the arguments")
+)]
 pub fn replay(args: impl Iterator<Item = std::ffi::OsString>) -> Result<(), String> {
     cfg_select! {
         feature = "recording" => {
