@@ -49,8 +49,14 @@ impl AttemptStep {
 
     /// A later step.
     pub fn next(attempt: AttemptId) -> AttemptStep {
-        let (sent_at, found, reply) = (None, None, None);
-        AttemptStep { attempt, is_new: false, sent_at, found, reply, decision: String::new() }
+        AttemptStep {
+            attempt,
+            is_new: false,
+            sent_at: None,
+            found: None,
+            reply: None,
+            decision: String::new(),
+        }
     }
 }
 

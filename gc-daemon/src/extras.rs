@@ -297,8 +297,8 @@ fn dry_run(flags: &Flags, sources: &Sources) -> Option<Arc<gc_verdict_run::DryRu
     if !flags.dry_run || !flags.runs(Controller::GarbageCollector) {
         return None;
     }
-    // The built-in collector ignores Events too.
     let mut ignored = flags.gc_ignored_resources.clone();
+    // The built-in collector ignores Events too, so leaving them out is no gap in the comparison.
     ignored.retain(|name| !crate::settings::ALWAYS_IGNORED.contains(&name.as_str()));
     Some(Arc::new(gc_verdict_run::DryRun::new(sources, ignored)))
 }
@@ -338,16 +338,7 @@ mod tests {
         sources.reporters = extras.reporters();
         let page = Metrics::new(sources).prometheus_text().unwrap();
         let is_added = |line: &&str| !line.starts_with("process_") && !alone.lines().any(|it| it == *line);
-        let added: String = page
-            .lines()
-            .filter(is_added)
-            .map(|line| {
-                format!(
-                    "{line}
-"
-                )
-            })
-            .collect();
+        let added: String = page.lines().filter(is_added).map(|line| format!("{line}\n")).collect();
         expect_test::expect_file!["../tests/extra-metrics.txt"].assert_eq(&added);
     }
 }

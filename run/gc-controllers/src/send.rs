@@ -71,7 +71,7 @@ pub fn send(
     })
 }
 
-/// Sends a write at once, for a controller that decides from its own reads, and reports the write itself.
+/// Sends a write at once, for a controller that decides from its own reads. The caller tells the observers.
 pub fn send_write(context: &Context, request: &Request, grace: Grace, audit_id: &str) -> Answer {
     let mut terminating = None;
     let result =

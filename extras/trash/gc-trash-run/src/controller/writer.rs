@@ -110,7 +110,8 @@ impl TrashController {
         unwatched.retain(|resource, _| !watching.contains(resource));
         store.open_gaps = self.open_gaps(&unwatched, now_s);
         store.state.cursors = cursors;
-        let (failure, metrics) = (store.commit(now_s).err().or(failure), &self.metrics);
+        let failure = store.commit(now_s).err().or(failure);
+        let metrics = &self.metrics;
         // Without the key in its Secret, the entries may be unreadable.
         let unrecorded = if failure.is_some() || self.is_key_missing.load(Ordering::Relaxed) {
             store.state.cursors.len()
