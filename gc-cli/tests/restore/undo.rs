@@ -226,3 +226,30 @@ fn x10_workload_waits_for_a_retried_policy() {
     let last = |resource| writes.iter().rposition(|it| it.starts_with("Post") && it.ends_with(resource));
     assert!(last("configmaps") < last("deployments"), "{writes:?}");
 }
+
+#[test]
+fn x10_neighbors_are_offered_after_the_save() {
+    let lab = Lab::new("ns/shop\ncm/chosen @shop\nsecret/nearby @shop");
+    lab.then("lease kube-system/before 0s\ndelete secret/nearby @shop\ndelete cm/chosen @shop");
+    let output = lab.answer("undo cm/chosen", "y\n\n");
+    assert!(output.find("Saved").unwrap() < output.find("these back too").unwrap(), "{output}");
+    // The restore was declined, and one file has both objects.
+    assert_eq!(std::fs::read_dir(lab.directory.path()).unwrap().count(), 1, "{output}");
+    assert!(lab.saved().contains("chosen") && lab.saved().contains("nearby"), "{output}");
+    assert!(!lab.has("configmaps", "chosen"), "{output}");
+}
+
+#[test]
+fn x10_failed_save_does_not_prevent_retaining() {
+    // The arguments name the PVC's owner, so the PV is found only after the search.
+    for (args, answers) in [("undo cm/owner --yes", ""), ("undo", "n\n")] {
+        let lab = Lab::new(&format!("{MOUNTED}\ncm/owner @shop\nowns cm/owner persistentvolumeclaim/data @shop"));
+        lab.then("delete cm/owner @shop");
+        lab.write("file", "");
+        let args = format!("{args} --save {}/file/below.yaml", lab.directory.path().display());
+        let output = run_with(&lab.front, &args, Some(&mut answers.as_bytes())).0;
+        assert!(output.contains("below.yaml") && output.ends_with("status 1\n"), "{output}");
+        assert_eq!(lab.policy("disk") == "Retain", answers.is_empty(), "{output}");
+        assert!(!lab.has("configmaps", "owner") && !output.contains("Which do you"), "{output}");
+    }
+}
