@@ -56,7 +56,7 @@ jobs:
         run: >-
           cargo test --locked --no-fail-fast
           -p gc-assess -p gc-claims -p gc-deployers -p gc-edit -p gc-fence -p gc-inventory
-          -p gc-print -p gc-restore -p gc-undo -p gc-uninstall -p gc-why --
+          -p gc-print -p gc-read -p gc-restore -p gc-undo -p gc-uninstall -p gc-why --
           --skip x3_text_from_the_cluster_stays_text --skip x1_hanging_pre_stop_hook_is_named
           --skip x1_pause_comes_with_its_undo --skip x1_stored_snapshots_keep_their_answers
       # The other modules run shell scripts, or can expect the paths and the quoting of Unix.

@@ -121,6 +121,12 @@ impl Status {
     pub fn is_expired(&self) -> bool {
         self.code == 410 || self.reason == "Expired" || self.reason == "Gone"
     }
+
+    /// The version from which the watch cache has all events, if it has refused an earlier one. That is the second
+    /// number in `too old resource version: 1 (2345)`.
+    pub fn oldest_version(&self) -> Option<u64> {
+        self.message.rsplit_once('(')?.1.strip_suffix(')')?.parse().ok()
+    }
 }
 
 impl fmt::Display for Status {

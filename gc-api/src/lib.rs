@@ -15,6 +15,7 @@ mod k8s;
 mod kinds;
 mod label_selector;
 mod limits;
+mod list_query;
 mod meta;
 mod namespace_filter;
 mod object;
@@ -44,6 +45,7 @@ pub use gc_graph::{OwnerReference, OwnerReferenceRef};
 pub use kinds::{Kinds, is_possible_name};
 pub use label_selector::LabelSelector;
 pub use limits::{HUGE_OBJECT_THRESHOLD, MANY_OWNERS_THRESHOLD};
+pub use list_query::ListQuery;
 pub use meta::{Field, Malformed, MetaRef, ObjectFields, ObjectMeta};
 pub use namespace_filter::NamespaceFilter;
 pub use object::{

@@ -212,7 +212,7 @@ fn x1_wait_watches_between_its_reads() {
     let front = cluster("cm/old @shop", "");
     thread::scope(|threads| {
         let waiting = threads.spawn(|| gc(&front, "wait cm/old --timeout=10m"));
-        let is_watched = || front.with(|server| server.requests().any(|it| it.target.contains("watch=true")));
+        let is_watched = || front.with(|server| server.requests().any(|it| it.target.contains("watch=1")));
         while !is_watched() && !waiting.is_finished() {
             thread::sleep(std::time::Duration::from_millis(20));
         }

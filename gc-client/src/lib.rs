@@ -11,19 +11,18 @@ mod watch;
 pub mod wire;
 
 pub use api::discovery::{Get, ResourceNames, discover, discover_with};
-pub use api::list_objects::ListQuery;
 pub use api::read::MERGE_PATCH;
 pub use api::review::Review;
 pub use api::similar::similar_resource;
-pub use api::watch_error::{oldest_version, watch_error};
+pub use api::watch_error::watch_error;
 pub use api::writer::{DeleteOptions, Writer};
 pub use gc_api::{
-    ApiResource, Discovery, Error, Field, Malformed, MetaRef, NamespaceFilter, ObjectFields, ObjectMeta,
-    OwnerReference, OwnerReferenceRef, PatchType, Propagation, Status, Terminating, WatchEvent,
+    ApiResource, Discovery, Error, Field, ListQuery, Malformed, MetaRef, NamespaceFilter, ObjectFields,
+    ObjectMeta, OwnerReference, OwnerReferenceRef, PatchType, Propagation, Status, Terminating, WatchEvent,
 };
 pub use http::rate_token::RateToken;
 pub use http::request_counts::RequestCounts;
-pub use http::{Client, Method, Request, Response, StatusCode, Stream};
+pub use http::{Client, HeaderMap, Method, Request, Response, StatusCode, Stream};
 pub use limits::options::Options;
 pub use limits::seats::Seats;
 pub use limits::throttle::Seat;

@@ -24,7 +24,7 @@ pub struct Mutants {
 }
 
 /// The crates in which a bug can delete the wrong object or leave garbage behind, with their folders.
-const CRATES: [(&str, &str); 21] = [
+const CRATES: [(&str, &str); 22] = [
     ("gc-queue", "gc-queue"),
     ("gc-api", "gc-api"),
     ("gc-election", "gc-core/crates/gc-election"),
@@ -36,6 +36,7 @@ const CRATES: [(&str, &str); 21] = [
     ("gc-assess", "gc-cli/decide/gc-assess"),
     ("gc-claims", "gc-cli/decide/gc-claims"),
     ("gc-print", "gc-cli/decide/gc-print"),
+    ("gc-read", "gc-cli/decide/gc-read"),
     ("gc-fence", "gc-cli/decide/gc-fence"),
     ("gc-uninstall", "gc-cli/decide/gc-uninstall"),
     ("gc-restore", "gc-cli/decide/gc-restore"),

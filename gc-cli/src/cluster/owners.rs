@@ -6,9 +6,9 @@ use std::sync::Arc;
 use gc_api::{Target, policy_of_finalizers};
 use gc_client::{ApiResource, Error, ListQuery, ObjectMeta, OwnerReference};
 use gc_core::{Class, Facts, Verdict, verdict};
+use gc_read::{LIST_FROM, read_metadata};
 use gc_why_client::{OwnerState, classify_owner};
 
-use super::objects::LIST_FROM;
 use super::{Cluster, map_in_parallel};
 
 /// An owner reference, the garbage collector's classification of the owner, and a description of the owner's state.
@@ -19,8 +19,8 @@ type Homes = BTreeMap<String, String>;
 
 /// The owners and namespaces of some objects at one moment. A decision about a write needs a new one.
 pub(crate) struct Relatives {
-    /// The results by the path of the object.
-    reads: BTreeMap<String, Result<ObjectMeta, Error>>,
+    /// The results by the path of the object. `None` if it does not exist.
+    reads: BTreeMap<String, Result<Option<ObjectMeta>, Error>>,
     /// What other namespaces have under the names of missing owners, by the path of the resource.
     elsewhere: BTreeMap<String, Vec<Result<Homes, Error>>>,
 }
@@ -42,21 +42,31 @@ pub(crate) fn namespace_target(cluster: &Cluster, name: &str) -> Option<Target> 
 }
 
 impl Relatives {
-    /// Each object gets a request of its own, because only that proves to the garbage collector that an owner is absent.
     pub(crate) fn read(cluster: &Cluster, targets: impl IntoIterator<Item = Target>) -> Relatives {
         let targets = targets.into_iter().map(|it| (it.resource.path(&it.namespace, &it.name), it));
-        let distinct = BTreeMap::from_iter(targets);
-        let reads = map_in_parallel(distinct.values().collect(), |Target { resource, namespace, name }| {
-            cluster.get_metadata(resource, namespace, name).needed()
-        });
-        let missing = distinct.values().zip(&reads).filter(|(Target { resource, name, .. }, read)| {
-            resource.namespaced && matches!(read, Err(Error::Status(it)) if it.proves_absent(resource, name))
-        });
+        let (paths, targets): (Vec<String>, Vec<Target>) = BTreeMap::from_iter(targets).into_iter().unzip();
+        let reads = read_metadata(cluster, &targets);
+        let missing = targets
+            .iter()
+            .zip(&reads)
+            .filter(|(target, read)| target.resource.namespaced && matches!(read, Ok(None)));
         let elsewhere = search_elsewhere(cluster, missing.map(|(target, _)| target));
-        Relatives { reads: distinct.into_keys().zip(reads).collect(), elsewhere }
+        Relatives { reads: paths.into_iter().zip(reads).collect(), elsewhere }
     }
 
-    /// The metadata of an object. It is read now if it was not among the targets.
+    /// The metadata of an object, or `None` if it does not exist. It is read now if it was not among the targets.
+    fn find(
+        &self,
+        cluster: &Cluster,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+    ) -> Result<Option<ObjectMeta>, Error> {
+        let known = self.reads.get(&resource.path(namespace, name)).cloned();
+        known.unwrap_or_else(|| cluster.find_metadata(resource, namespace, name).needed())
+    }
+
+    /// The metadata of an object that has to exist.
     pub(crate) fn get(
         &self,
         cluster: &Cluster,
@@ -64,16 +74,18 @@ impl Relatives {
         namespace: &str,
         name: &str,
     ) -> Result<ObjectMeta, Error> {
-        let known = self.reads.get(&resource.path(namespace, name)).cloned();
-        known.unwrap_or_else(|| cluster.get_metadata(resource, namespace, name).needed())
+        match self.find(cluster, resource, namespace, name)? {
+            Some(meta) => Ok(meta),
+            // The caller shows the server's error.
+            None => cluster.get_metadata(resource, namespace, name).needed(),
+        }
     }
 
     /// False if the namespace cannot be read, which is recorded in `cluster`.
     pub(crate) fn is_namespace_terminating(&self, cluster: &Cluster, namespace: &str) -> bool {
         let Some(Target { resource, .. }) = namespace_target(cluster, namespace) else { return false };
         let read = self.get(cluster, &resource, "", namespace);
-        let read = read.map_err(|error| cluster.gaps.add_unlisted(resource.to_string(), &error));
-        read.is_ok_and(|meta| meta.being_deleted)
+        cluster.outcome(&resource, read).listed().is_some_and(|meta| meta.being_deleted)
     }
 
     /// What a reference of an object in `namespace` leads to.
@@ -84,7 +96,7 @@ impl Relatives {
         namespace: &str,
     ) -> OwnerState<'c> {
         classify_owner(&cluster.kinds, reference, namespace, |resource, namespace| {
-            self.get(cluster, resource, namespace, &reference.name)
+            self.find(cluster, resource, namespace, &reference.name)
         })
     }
 

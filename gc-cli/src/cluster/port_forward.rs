@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use gc_api::ObjectExt;
 use gc_api::json::{Json, text};
+use gc_client::Error;
 use gc_client::ListQuery;
-use gc_client::{Error, Review};
 use gc_forward::PodPort;
 use serde_json::{Value, json};
 
@@ -109,7 +109,7 @@ impl PortForward {
         cluster: &Cluster,
         DaemonPod { namespace, name }: &DaemonPod,
     ) -> Result<PortForward, ForwardError> {
-        let port = PodPort::new(cluster.lend_client(), namespace, name, PORT);
+        let port = PodPort::new(&cluster.requests, namespace, name, PORT);
         port.connect().map_err(|error| ForwardError::Forward { pod: name.clone(), error })?;
         Ok(PortForward { pod: format!("pod/{name}"), port })
     }
@@ -182,8 +182,7 @@ fn trusted(cluster: &Cluster, mut pods: Vec<Value>) -> Result<Vec<Value>, Forwar
             "user": format!("system:serviceaccount:{namespace}:{name}"),
             "resourceAttributes": {"verb": "list", "group": "*", "resource": "*"},
         });
-        let review =
-            cluster.ask(&"subjectaccessreviews", |client| client.review(Review::SubjectAccess, &spec));
+        let review = cluster.outcome(&"subjectaccessreviews", cluster.requests.review_access(&spec));
         let Some(status) = review.for_advice() else { break };
         allowed.extend((status["allowed"] == true).then_some(account));
     }

@@ -4,12 +4,10 @@ use std::collections::BTreeSet;
 
 use gc_graph::Uid;
 use gc_inventory::Scope;
+use gc_read::CLUSTER_LIST_FROM;
 use gc_uninstall::scope::{is_in_outline, related};
 
 use super::view::{ClusterView, Outline};
-
-/// From this number of namespaces, one cluster-wide list is faster than a list of each.
-const CLUSTER_WIDE_FROM: usize = 10;
 
 impl ClusterView {
     /// Lists everything that can go with `objects`, and the owners of it. Returns whether that took any list.
@@ -36,7 +34,7 @@ impl ClusterView {
             return false;
         }
         let may_list_all = self.outline == Outline::Complete || self.is_all_namespaces;
-        if needs_outline || (may_list_all && CLUSTER_WIDE_FROM <= scopes.len()) {
+        if needs_outline || (may_list_all && scopes.len() >= CLUSTER_LIST_FROM) {
             self.list_filtered(&[Scope::Cluster], |resource, meta, kinds| {
                 is_in_outline(meta, kinds)
                     || scopes.contains(&Scope::Namespace(meta.namespace.into()))

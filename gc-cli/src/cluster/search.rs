@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use gc_client::ApiResource;
 use gc_inventory::Scope;
 
-use super::gaps::Gap;
+use super::Gap;
 use super::view::ClusterView;
 use crate::output::failure::Failure;
 

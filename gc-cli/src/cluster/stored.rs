@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::is_built_in;
 use gc_client::ApiResource;
+use gc_read::Read;
 
-use super::Read;
 use super::{Cluster, map_in_parallel};
 
 impl Cluster {
@@ -19,7 +19,7 @@ impl Cluster {
             groups.entry(resource.group.clone()).or_default().push(resource);
         }
         let reads = map_in_parallel(groups.into_iter().collect(), |(group, resources)| {
-            let stored = self.ask(&group, |client| client.stored_versions(&group)).needed()?;
+            let stored = self.requests.stored_versions(&group)?;
             for resource in resources {
                 if let Some(version) = stored.get(&resource.resource) {
                     resource.version.clone_from(version);
@@ -27,6 +27,6 @@ impl Cluster {
             }
             Ok(())
         });
-        self.ask(&"the stored versions of custom resources", |_| reads.into_iter().collect())
+        self.outcome(&"the stored versions of custom resources", reads.into_iter().collect())
     }
 }

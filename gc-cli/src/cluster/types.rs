@@ -1,6 +1,7 @@
 //! Resolves the name of a type, such as `deploy` or `Deployment.v1.apps`, to the resource that kubectl means by it.
 
-use gc_client::{ApiResource, Client, Discovery, Error};
+use gc_client::{ApiResource, Discovery, Error};
+use gc_read_client::Server;
 
 /// The served resources with their names. They are in the server's order, which is the order of priority.
 pub(crate) struct Types(Vec<Type>);
@@ -27,8 +28,8 @@ struct Name<'a> {
 }
 
 impl Types {
-    pub(crate) fn discover(client: &Client) -> Result<(Discovery, Types), Error> {
-        let (discovery, names) = client.discover_with_names()?;
+    pub(crate) fn discover(server: &Server) -> Result<(Discovery, Types), Error> {
+        let (discovery, names) = server.discover()?;
         let types = discovery.resources.iter().cloned().zip(names).map(|(resource, names)| Type {
             resource,
             singular: names.singular,

@@ -40,7 +40,7 @@ fn find_pods(cluster: &mut ClusterView, claims: &BTreeMap<String, Vec<(String, U
     let pods = cluster.built_in("", "pods")?.clone();
     let resource = cluster.built_in("", "persistentvolumeclaims")?.clone();
     let found = map_in_parallel(claims.iter().collect(), |(namespace, claims)| {
-        users_of_claims(cluster.lend_client(), &pods, &resource, namespace, claims)
+        users_of_claims(cluster, &pods, &resource, namespace, claims)
     });
     let mut count = 0;
     for (claims, ClaimUsers { users, listed }) in claims.values().zip(found) {

@@ -10,15 +10,13 @@ use gc_client::{ApiResource, Error, MetaRef, ObjectMeta};
 use gc_explain::Remaining;
 use gc_graph::{Coordinate, OwnerState, Uid};
 use gc_inventory::{Inventory, Scope};
+use gc_read::{CLUSTER_LIST_FROM, Fault, Gap, list_objects, read_objects};
+use gc_read_client::{SharedReads, map_in_parallel};
 use gc_threads::lock;
 use serde_json::Value;
 
 use super::api::Cluster;
 use super::daemon::Daemon;
-use super::gaps::{Fault, Gap};
-use super::objects::{CLUSTER_LIST_FROM, list_objects};
-use super::parallel::{SharedReads, map_in_parallel};
-use super::types::Types;
 use crate::output::progress::Scan;
 use crate::output::style::Style;
 use crate::output::text;
@@ -75,16 +73,14 @@ impl ClusterView {
             inventory: Inventory::default(),
             listed: BTreeSet::new(),
             outline: Outline::Unlisted,
-            terminating_namespaces: SharedReads::new(),
+            terminating_namespaces: SharedReads::default(),
             with_known_users: BTreeSet::new(),
         }
     }
 
     /// Runs discovery again.
     pub(crate) fn rediscover(&mut self) -> Result<(), Error> {
-        (self.cluster.discovery, self.cluster.types) = self.ask(&"discovery", Types::discover).needed()?;
-        self.cluster.kinds = Kinds::new(self.discovery.resources.iter().cloned());
-        Ok(())
+        self.cluster.rediscover()
     }
 
     /// The name of a selected object. Among many objects, it has `-n` if its namespace is not obvious.
@@ -177,7 +173,7 @@ impl ClusterView {
     pub(crate) fn forget(&mut self) {
         self.inventory = Inventory::default();
         self.listed.clear();
-        self.terminating_namespaces = SharedReads::new();
+        self.terminating_namespaces = SharedReads::default();
         self.with_known_users.clear();
         self.outline = Outline::Unlisted;
         self.gaps.remove(|gap| gap.is_failure() || gap.is_forbidden());
@@ -283,13 +279,18 @@ impl ClusterView {
         }
     }
 
-    /// Reads full objects in parallel, and skips objects that cannot be read.
+    /// Reads full objects, and skips objects that cannot be read.
     pub(crate) fn read_all(&self, objects: Vec<Uid>) -> BTreeMap<Uid, Value> {
-        let found = map_in_parallel(objects, |uid| {
-            let Target { resource, namespace, name } = self.target_of(&uid)?;
-            Some((uid, self.find(&resource, &namespace, &name).optional()??))
-        });
-        found.into_iter().flatten().collect()
+        let located = objects.into_iter().filter_map(|uid| Some((self.target_of(&uid)?, uid)));
+        let (targets, uids): (Vec<Target>, Vec<Uid>) = located.unzip();
+        let reads = read_objects(self, &targets, |_, object| Some(object));
+        let mut found = BTreeMap::new();
+        for ((uid, target), read) in uids.into_iter().zip(&targets).zip(reads) {
+            if let Some(object) = self.outcome(&target.resource, read).optional().flatten() {
+                found.insert(uid, object);
+            }
+        }
+        found
     }
 
     /// Adds an object to the inventory.

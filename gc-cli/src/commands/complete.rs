@@ -6,7 +6,7 @@ use std::io::Write;
 
 use clap::{Arg, Args as _, Command, CommandFactory, FromArgMatches};
 use gc_client::ApiResource;
-use gc_undo::{History, Selection, Wanted};
+use gc_undo::{Selection, Wanted};
 
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
@@ -150,8 +150,7 @@ fn deleted_names(
         namespace: namespace.into(),
         ..Selection::default()
     };
-    let mut history = History::new(selection, cluster.now_s());
-    past::complete(&mut history, &sources, cluster, &Style::default());
+    let history = past::search_narrowly(cluster, &sources, selection, &Style::default());
     let deleted = history.found.records.values().filter(|record| history.selection.selects(record));
     Some(deleted.map(|record| record.id.name.clone()).collect())
 }

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use gc_api::ApiResource;
-use gc_client::{Fields, MetaRef};
+use gc_client::MetaRef;
 use gc_core::ttl::{Profile, Verdict};
 use gc_graph::group_of;
 use gc_print::age;
@@ -76,8 +76,11 @@ fn list(cluster: &mut ClusterView, profiles: &[Profile], namespace: &str) -> Vec
             cluster.note_unavailable(|version| group_of(version) == group);
             continue;
         };
-        let Ok(fields) = Fields::new(profile.paths().iter().cloned()) else { continue };
-        let read = cluster.scan_fields(&resource, namespace, Some(&fields), |meta| {
+        let paths = Vec::from_iter(
+            profile.paths().iter().map(|path| Vec::from_iter(path.iter().map(String::as_str))),
+        );
+        let fields = Vec::from_iter(paths.iter().map(Vec::as_slice));
+        let read = cluster.scan_fields(&resource, namespace, &fields, |meta| {
             jobs.extend(FinishedJob::new(profile, &resource, &meta, namespace));
             ControlFlow::Continue(())
         });

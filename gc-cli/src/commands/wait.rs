@@ -1,17 +1,18 @@
 //! `kubectl gc wait`: waits until objects are deleted, and prints a line whenever their blockers change.
 
 use std::io;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use gc_api::Target;
-use gc_client::ObjectMeta;
+use gc_client::{ListQuery, ObjectMeta};
 use gc_graph::Uid;
 use gc_print::{Block, age};
+use gc_read::read_metadata;
 use serde_json::json;
 
 use crate::args::{Format, Objects, SelectorFlags};
 use crate::cluster::ClusterView;
-use crate::cluster::objects::read_metadata;
 use crate::output::failure::Failure;
 use crate::output::json::{self, Document};
 use crate::output::report::{Report, describe_failures};
@@ -93,9 +94,23 @@ pub(crate) fn wait(
             let names = and_more(cluster.target_name(&first.target), awaited.len() - 1);
             return Err(Failure::new(format!("timed out; {names} still {exist}")));
         }
-        cluster.await_deletion(&first.target, pause.min(left));
+        await_deletion(cluster, &first.target, pause.min(left));
         pause = (2 * pause).min(PAUSE_MAX);
     }
+}
+
+/// Returns when a watch shows that `target` has gone, and after `limit` at the latest. The caller reads it again in any
+/// case, so a watch that fails only makes this a pause.
+fn await_deletion(cluster: &ClusterView, Target { resource, namespace, name }: &Target, limit: Duration) {
+    let start = Instant::now();
+    let query = ListQuery { namespace, name, is_metadata_enough: true, ..ListQuery::default() };
+    if let Ok(events) = cluster.reader().watch(resource, query, limit.as_secs() + 1, limit) {
+        let mut events = events.map_while(Result::ok).take_while(|_| start.elapsed() < limit);
+        if events.any(|event| event.kind == "DELETED") {
+            return;
+        }
+    }
+    thread::sleep(limit.saturating_sub(start.elapsed()));
 }
 
 /// Unlike `kubectl delete`, `kubectl wait -f` applies `-l` to the labels in the cluster, not to those in the manifests.

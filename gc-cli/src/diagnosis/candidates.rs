@@ -10,10 +10,10 @@ use gc_api::{ObjectId, is_built_in};
 use gc_client::ApiResource;
 use gc_graph::{Node, OwnerState};
 use gc_inventory::Scope;
+use gc_read::CLUSTER_LIST_FROM;
 use gc_threads::lock;
 use gc_why_client::object_id;
 
-use crate::cluster::objects::CLUSTER_LIST_FROM;
 use crate::cluster::{ClusterView, map_in_parallel};
 
 const CLAIMS: &str = "persistentvolumeclaims";

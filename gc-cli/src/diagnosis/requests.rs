@@ -6,12 +6,12 @@ use std::sync::Arc;
 use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, Target, escape_into};
 use gc_client::wire::{self, Format};
-use gc_client::{ApiResource, Error, Request};
+use gc_client::{ApiResource, Error};
+use gc_read::{LIST_FROM, list_objects};
 use gc_why::{Answer, Owners, Question, is_refusal};
 use gc_why_client::{failed, get, list};
 use serde_json::{Value, json};
 
-use crate::cluster::objects::{LIST_FROM, list_objects};
 use crate::cluster::owners::{Relatives, owners_of};
 use crate::cluster::{Cluster, map_in_parallel};
 use crate::output::ttl::stays_until;
@@ -108,7 +108,7 @@ fn events_from_lists(cluster: &Cluster, open: &BTreeSet<Question>) -> BTreeMap<Q
     }
     groups.retain(|_, questions| LIST_FROM <= questions.len());
     let answers = map_in_parallel(groups.into_iter().collect(), |((namespace, selector), questions)| {
-        let listed = listed(cluster, cluster.resource_named("events")?, namespace, "", selector);
+        let listed = list(cluster, cluster.resource_named("events")?, namespace, "", selector);
         let Ok(Answer::Objects(events)) = listed else { return None };
         let mut by_name: BTreeMap<String, Vec<Value>> = BTreeMap::new();
         for event in events {
@@ -134,7 +134,7 @@ fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
     };
     Some(match question {
         Question::Get { resource, namespace, name } => {
-            with(resource, &|it| match cluster.ask(it, |client| get(client, it, namespace, name)).needed() {
+            with(resource, &|it| match get(cluster, it, namespace, name) {
                 Err(error @ Error::Decode { .. }) if cluster.leaves_out_unparsed(it, namespace) => {
                     Ok(failed(&error))
                 }
@@ -142,7 +142,7 @@ fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
             })
         }
         Question::List { resource, namespace, labels, fields } => {
-            with(resource, &|it| listed(cluster, it, namespace, labels, fields))
+            with(resource, &|it| list(cluster, it, namespace, labels, fields))
         }
         Question::Update { resource, namespace, name } => {
             with(resource, &|it| update(cluster, it, namespace, name))
@@ -160,25 +160,14 @@ fn answer(cluster: &Cluster, question: &Question) -> Option<Answer> {
                 "verb": verb, "group": group, "resource": resource, "subresource": subresource,
                 "namespace": namespace, "name": name,
             });
-            let review = cluster.ask(&verb, |client| client.is_allowed(&attributes));
-            review.needed().map_or_else(|error| failed(&error), Answer::Allowed)
+            cluster.is_allowed(&attributes).needed().map_or_else(|error| failed(&error), Answer::Allowed)
         }
         _ => return None,
     })
 }
 
-fn listed(
-    cluster: &Cluster,
-    resource: &ApiResource,
-    namespace: &str,
-    labels: &str,
-    fields: &str,
-) -> Result<Answer, Error> {
-    list(resource, namespace, labels, fields, |query, sink| cluster.list_each(resource, query, sink).needed())
-}
-
 fn update(cluster: &Cluster, resource: &ApiResource, namespace: &str, name: &str) -> Result<Answer, Error> {
-    let Err(error) = cluster.ask(resource, |it| it.check_update(resource, namespace, name)).needed() else {
+    let Err(error) = cluster.requests.check_update(resource, namespace, name) else {
         return Ok(Answer::Accepted);
     };
     match &error {
@@ -194,8 +183,7 @@ fn update(cluster: &Cluster, resource: &ApiResource, namespace: &str, name: &str
 fn log(cluster: &Cluster, pod: &str, container: &str, is_previous: bool) -> Result<Answer, Error> {
     let mut path = format!("{pod}/log?{LOG_TAIL}&timestamps=true&previous={is_previous}&container=");
     escape_into(&mut path, container);
-    let response = cluster.ask(&pod, |client| client.send_ok(&Request::get(&path, "*/*"))).needed()?;
-    Ok(Answer::Lines(String::from_utf8_lossy(&response.body).lines().map(String::from).collect()))
+    Ok(Answer::Lines(cluster.requests.get_text(&path)?.lines().map(String::from).collect()))
 }
 
 /// Reads the owners of full objects.
@@ -209,7 +197,7 @@ fn owners(cluster: &Cluster, objects: Vec<(ObjectId, &Value)>) -> BTreeMap<Quest
         let mut found = Owners::default();
         if let Some(meta) = meta {
             let (owners, verdict) = relatives.judge(cluster, meta);
-            found = gc_why_client::owners(&cluster.discovery, &cluster.kinds, &meta.namespace, owners);
+            found = gc_why_client::owners(cluster, &meta.namespace, owners);
             found.is_garbage = matches!(verdict, Some(gc_core::Verdict::Delete { .. }));
             let resource = cluster.kinds.resolve(object.api_version(), object.kind());
             found.stays_until = resource.map(|it| stays_until(it, object)).unwrap_or_default();

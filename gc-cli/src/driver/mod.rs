@@ -156,7 +156,7 @@ pub(crate) fn check_digest(expected: Option<&str>, digest: &str) -> Result<(), F
 
 /// Passes on the server's warnings since the last call, and returns whether there is one.
 pub(crate) fn show_warnings(cluster: &Cluster, out: &mut Report<'_>) -> bool {
-    let warnings = cluster.lend_client().take_warnings();
+    let warnings = cluster.requests.take_warnings();
     let is_any = !warnings.is_empty();
     warnings.into_iter().for_each(|warning| out.warn(warning));
     is_any

@@ -40,11 +40,10 @@ pub(crate) struct DeleteOptions<'a> {
 
 impl Sender {
     pub(super) fn for_dry_runs(cluster: &Cluster) -> Sender {
-        let client = cluster.lend_client();
         Sender {
             accept: ACCEPT_WHOLE,
-            writer: Writer::new(client.clone()),
-            urgent_writer: Writer::new(client.urgent()),
+            writer: Writer::from(&cluster.requests),
+            urgent_writer: Writer::from(&cluster.requests.urgent()),
             is_urgent: false,
             is_dry_run: true,
         }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use gc_api::Target;
 use gc_client::{ApiResource, Error};
+use gc_read::read_objects;
 use gc_volumes::Volume;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::cluster::objects::read_objects;
 
 /// The whole object, or `None` if it does not exist.
 type Read = Result<Option<Value>, Error>;

@@ -41,7 +41,7 @@ fn state_of(cluster: &Cluster, owner: &ObjectId) -> OwnerState {
         controller: None,
         block_owner_deletion: None,
     };
-    let lost = match read_owner(cluster.lend_client(), &cluster.kinds, &reference, &owner.namespace) {
+    let lost = match read_owner(cluster, &reference, &owner.namespace) {
         live::OwnerState::Absent(_) => OwnerState::Missing,
         live::OwnerState::Replaced => OwnerState::Replaced,
         state if matches!(state.class(), Some(Class::Solid | Class::Orphaned)) => return OwnerState::Exists,

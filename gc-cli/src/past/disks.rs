@@ -3,6 +3,7 @@
 use gc_graph::Uid;
 use gc_journal::journal::{DeletedVolume, Disk, Risk, Volumes};
 use gc_print::Command;
+use gc_restore::storage::disk_loss;
 use gc_undo::disk_state::Stakes;
 use gc_undo::{History, Record};
 use gc_volumes::{Advice, RETAIN_WARNING, Volume};
@@ -10,7 +11,7 @@ use gc_volumes::{Advice, RETAIN_WARNING, Volume};
 use crate::cluster::Cluster;
 use crate::output::report::Report;
 use crate::output::style::Style;
-use crate::volumes::{disk_loss, name_claims};
+use crate::volumes::name_claims;
 
 pub(crate) struct Disks {
     pub(crate) items: Vec<Disk>,

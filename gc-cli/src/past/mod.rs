@@ -27,17 +27,19 @@ pub(crate) fn wanted(cluster: &Cluster, word: &str, name: &str) -> Option<Vec<Wa
 /// only their metadata, and must not be saved or restored.
 pub(crate) fn search(cluster: &Cluster, sources: &Sources, selection: Selection, style: &Style) -> History {
     sources.server.skip_contents();
-    let mut history = History::new(selection, cluster.now_s());
-    complete(&mut history, sources, cluster, style);
-    history.widen_fully();
-    complete(&mut history, sources, cluster, style);
+    let mut history = search_narrowly(cluster, sources, selection, style);
+    history.widen_fully(&sources.with(cluster, style));
     history
 }
 
-/// Answers the reads that the history asks for.
-pub(crate) fn complete(history: &mut History, sources: &Sources, cluster: &Cluster, style: &Style) {
-    while let Some(read) = history.next_read() {
-        let answer = sources.answer(cluster, &read, &history.found.records, style);
-        history.observe(&read, answer, cluster.now_s());
-    }
+/// Only the deleted objects of a selection.
+pub(crate) fn search_narrowly(
+    cluster: &Cluster,
+    sources: &Sources,
+    selection: Selection,
+    style: &Style,
+) -> History {
+    let mut history = History::new(selection, cluster.now_s());
+    history.search_selection(&sources.with(cluster, style));
+    history
 }

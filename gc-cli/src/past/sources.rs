@@ -1,10 +1,11 @@
 //! The two sources of gc-undo: the API server's past, and the trash.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use gc_client::{ApiResource, Error};
 use gc_past::Past;
-use gc_undo::{Answer, Gap, Origin, Query, Read, Record, Records, Scope, Source};
+use gc_undo::{Answer, Gap, Query, Record, Records, Scope};
 use serde_json::Value;
 
 use super::trash::{Trash, Window};
@@ -37,7 +38,8 @@ fn stored_resources(cluster: &Cluster) -> Vec<ApiResource> {
 fn open_with(cluster: &Cluster, resources: Vec<ApiResource>) -> Result<Past, Failure> {
     let progress = cluster.progress.clone();
     let show = move |done, total| progress.show(|| format!("Read the past of {done} of {total} resources"));
-    Past::open(cluster.lend_client(), resources, &cluster.namespace, show).map_err(|error| match error {
+    Past::open(Arc::clone(cluster.reader()), resources, &cluster.namespace, show).map_err(|error| match error
+    {
         Error::Status(status) if status.code == 403 => Failure::new(format!(
             "you may not list anything in the namespace {}",
             cluster.namespace
@@ -80,27 +82,9 @@ impl Sources {
         Ok(Sources { server: server?, trash: trash.transpose() })
     }
 
-    /// `None` if the source is not there.
-    pub(crate) fn answer(
-        &self,
-        cluster: &Cluster,
-        read: &Read,
-        known: &Records,
-        style: &Style,
-    ) -> Option<Answer> {
-        if read.origin == Origin::Trash {
-            let trash = self.open_trash()?;
-            let source =
-                TrashSource { trash, resources: &self.server.resources, now_s: cluster.now_s(), style };
-            return Some(source.answer(&read.query, known));
-        }
-        let mut answer = self.server.answer(&read.query, known);
-        if !matches!(&read.query, Query::Deleted(scope) if !scope.kinds.is_empty()) {
-            // The resources of these API versions are unknown.
-            let failed = cluster.discovery.failed.iter().filter(|(version, _)| !is_metrics(version)).cloned();
-            answer.found.gaps.extend(failed.map(|(version, cause)| (version, Gap::Failed(cause))));
-        }
-        Some(answer)
+    /// The form in which gc-undo takes the sources.
+    pub(crate) fn with<'a>(&'a self, cluster: &'a Cluster, style: &'a Style) -> impl gc_undo::Sources {
+        Connected { sources: self, cluster, style }
     }
 
     /// `None` if the cluster has no trash, or if that cannot be opened.
@@ -120,15 +104,26 @@ impl Sources {
     }
 }
 
-struct TrashSource<'a> {
-    trash: &'a Trash,
-    resources: &'a [ApiResource],
-    now_s: i64,
+struct Connected<'a> {
+    sources: &'a Sources,
+    cluster: &'a Cluster,
     style: &'a Style,
 }
 
-impl Source for TrashSource<'_> {
-    fn answer(&self, query: &Query, _: &Records) -> Answer {
+impl gc_undo::Sources for Connected<'_> {
+    fn ask_server(&self, query: &Query, known: &Records) -> Answer {
+        let mut answer = self.sources.server.answer(query, known);
+        if !matches!(query, Query::Deleted(scope) if !scope.kinds.is_empty()) {
+            // The resources of these API versions are unknown.
+            let failed =
+                self.cluster.discovery.failed.iter().filter(|(version, _)| !is_metrics(version)).cloned();
+            answer.found.gaps.extend(failed.map(|(version, cause)| (version, Gap::Failed(cause))));
+        }
+        answer
+    }
+
+    fn ask_trash(&self, query: &Query) -> Option<Answer> {
+        let trash = self.sources.open_trash()?;
         let mut answer = Answer::default();
         match query {
             Query::Deleted(scope) => {
@@ -137,17 +132,22 @@ impl Source for TrashSource<'_> {
                 let bytes_max = if is_bounded { u64::MAX } else { LISTED_TRASH_BYTES_MAX };
                 let is_wanted = |object: &Value| scope.contains(&Record::listed(object, 0));
                 (answer.found.records, answer.omissions) =
-                    self.trash.read(&window(scope), bytes_max, &is_wanted, self.style);
+                    trash.read(&window(scope), bytes_max, &is_wanted, self.style);
             }
             Query::Coverage(scope) => {
-                answer.omissions = self.trash.gaps(&window(scope), self.now_s, self.style);
-                let watched = self.resources.iter().filter(|resource| gc_trash::is_watched(resource));
+                answer.omissions = trash.gaps(&window(scope), self.now_s(), self.style);
+                let watched =
+                    self.sources.server.resources.iter().filter(|resource| gc_trash::is_watched(resource));
                 answer.unrecorded =
-                    watched.map(ToString::to_string).filter(|it| !self.trash.records(it)).collect();
+                    watched.map(ToString::to_string).filter(|it| !trash.records(it)).collect();
             }
-            _ => {}
+            Query::Pinpoint(_) | Query::Around(_) => {}
         }
-        answer
+        Some(answer)
+    }
+
+    fn now_s(&self) -> i64 {
+        self.cluster.now_s()
     }
 }
 

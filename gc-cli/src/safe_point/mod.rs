@@ -9,12 +9,12 @@ use gc_api::ObjectExt;
 use gc_claims::Snapshot;
 use gc_client::Error;
 use gc_restore::snapshots::{GROUP, class_for, classes_of};
+use gc_restore::storage::snapshot_classes;
 use serde_json::{Value, json};
 
 pub(crate) use self::take::take;
 use super::volumes::name_claims;
-use crate::cluster::Read;
-use crate::cluster::{Cluster, Lookup, map_in_parallel};
+use crate::cluster::{Cluster, Lookup};
 use crate::output::failure::Failure;
 use crate::output::style::Style;
 
@@ -95,21 +95,15 @@ pub(crate) fn choose_classes(cluster: &Cluster, disks: &mut [Disk]) -> Result<()
     if disks.is_empty() {
         return Ok(());
     }
-    let classes = list_classes(cluster)?;
+    let classes = snapshot_classes(cluster).map_err(unlisted_classes)?;
     for disk in disks {
         disk.choose_class(&classes);
     }
     Ok(())
 }
 
-/// Fails for a passing cause, or a disk would go without the snapshot that it can have.
-pub(crate) fn list_classes(cluster: &Cluster) -> Result<Vec<Value>, Failure> {
-    match list(cluster, "volumesnapshotclasses", "").needed() {
-        Err(Error::Status(status)) if matches!(status.code, 403 | 404) => Ok(Vec::new()),
-        listed => listed.map_err(|error| {
-            Failure::new("cannot list volumesnapshotclasses").because(error).hint("run the command again")
-        }),
-    }
+pub(crate) fn unlisted_classes(error: Error) -> Failure {
+    Failure::new("cannot list volumesnapshotclasses").because(error).hint("run the command again")
 }
 
 /// The sentence that says how `disks` could have a snapshot, if only a default class is missing.
@@ -126,45 +120,7 @@ pub(crate) fn claim_names<'a>(disks: impl IntoIterator<Item = &'a Disk>, style: 
     name_claims(disks.into_iter().map(|disk| [&*disk.namespace, &*disk.claim]), style)
 }
 
-/// The VolumeSnapshots of some namespaces, and all VolumeSnapshotContents, as far as the user may list them.
-pub(crate) struct Listed {
-    pub(crate) objects: Vec<Value>,
-    pub(crate) has_failed: bool,
-}
-
-pub(crate) fn list_snapshots<'a>(cluster: &Cluster, namespaces: impl Iterator<Item = &'a str>) -> Listed {
-    let mut listed = Listed { objects: Vec::new(), has_failed: false };
-    let snapshots = namespaces.map(|namespace| ("volumesnapshots", namespace));
-    let places = Vec::from_iter(snapshots.chain([("volumesnapshotcontents", "")]));
-    let lists =
-        map_in_parallel(places.clone(), |(resource, namespace)| list(cluster, resource, namespace).needed());
-    for ((resource, _), result) in places.into_iter().zip(lists) {
-        match result {
-            Ok(objects) => listed.objects.extend(objects),
-            Err(Error::Status(status)) if matches!(status.code, 403 | 404) => {}
-            Err(error) => {
-                cluster.gaps.add_unread(&resource, &error);
-                listed.has_failed = true;
-            }
-        }
-    }
-    listed
-}
-
 /// Events only add the cause to what the claims show, so a failed list is no error.
 pub(crate) fn events_in(cluster: &Cluster, namespaces: &BTreeSet<String>) -> Vec<Value> {
     cluster.list_in("", "events", namespaces).for_advice().unwrap_or_default()
-}
-
-pub(crate) fn list<'c>(cluster: &'c Cluster, resource: &str, namespace: &str) -> Read<'c, Vec<Value>> {
-    if let Some(resource) = cluster.built_in(GROUP, resource) {
-        return cluster.list_whole(resource, namespace);
-    }
-    let failed = cluster.discovery.failed.iter().find(|(version, _)| gc_graph::group_of(version) == GROUP);
-    cluster.ask(&resource, |_| match failed {
-        Some((version, cause)) => {
-            Err(Error::Decode { request: format!("the discovery of {version}"), cause: cause.clone() })
-        }
-        None => Ok(Vec::new()),
-    })
 }

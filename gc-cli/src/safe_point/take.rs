@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use gc_api::{ObjectExt, Target};
 use gc_client::Error;
-use gc_restore::{RequestError, SnapshotAttempt, SnapshotStep};
+use gc_restore::storage::list_snapshot_api;
+use gc_restore::{SnapshotAttempt, SnapshotRequests};
 use gc_threads::Instant;
 use serde_json::Value;
 
-use super::{Disk, State, list};
+use super::{Disk, State};
 use crate::cluster::{Cluster, SharedReads, map_in_parallel};
 use crate::driver::Sender;
 use crate::volumes::patch_volume;
@@ -36,9 +37,13 @@ pub(crate) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeo
     }
     loop {
         // A list has to be newer than the attempt's last POST, which was in an earlier round.
-        let lists = SharedReads::new();
+        let round = Round { cluster, sender, lists: SharedReads::default() };
         map_in_parallel(pending.iter_mut().collect(), |(disk, attempt)| {
-            disk.state = round(cluster, sender, attempt, &lists, started);
+            disk.state = match attempt.round(cluster, &round, started.elapsed()) {
+                None => State::Pending,
+                Some(Ok(())) => State::Cut,
+                Some(Err(cause)) => State::Unconfirmed(cause),
+            };
             disk.snapshot = attempt.snapshot().cloned();
         });
         pending.retain(|(disk, _)| disk.state == State::Pending);
@@ -49,46 +54,30 @@ pub(crate) fn take(cluster: &Cluster, sender: &Sender, disks: &mut [Disk], timeo
     }
 }
 
-/// `lists` has the VolumeSnapshots of each namespace.
-fn round(
-    cluster: &Cluster,
-    sender: &Sender,
-    attempt: &mut SnapshotAttempt,
-    lists: &SharedReads<Result<Vec<Value>, Error>>,
-    started: Instant,
-) -> State {
-    let mut step = attempt.begin_round();
-    loop {
-        let reply = match step {
-            SnapshotStep::Wait => return State::Pending,
-            SnapshotStep::Done(result) => return result.map_or_else(State::Unconfirmed, |()| State::Cut),
-            SnapshotStep::Read(key) => cluster
-                .locate(&key.reference())
-                .and_then(|it| cluster.get(&it.resource, &it.namespace, &it.name).needed()),
-            SnapshotStep::List(key) => {
-                let listed =
-                    lists.get(&key.namespace, || list(cluster, "volumesnapshots", &key.namespace).needed());
-                Result::clone(&listed).map(Value::Array)
-            }
-            SnapshotStep::Create(key, body) => {
-                cluster.locate(&key.reference()).and_then(|it| sender.create(&it, &body))
-            }
-            SnapshotStep::Patch(key, body) => {
-                cluster.locate(&key.reference()).and_then(|it| patch(sender, &it, &body))
-            }
-        };
-        let reply = reply.map_err(|error| match &error {
-            Error::Status(status) => RequestError::status(status.code, error.to_string()),
-            Error::Invalid { cause, .. } => RequestError::status(400, cause.clone()),
-            _ => RequestError::unanswered(error.to_string()),
-        });
-        step = attempt.step(reply, started.elapsed());
-    }
+/// The requests of one round of all attempts.
+struct Round<'a> {
+    cluster: &'a Cluster,
+    sender: &'a Sender,
+    /// The VolumeSnapshots of each namespace.
+    lists: SharedReads<Result<Vec<Value>, Error>>,
 }
 
-fn patch(sender: &Sender, target: &Target, body: &Value) -> Result<Value, Error> {
-    if target.resource.kind != "PersistentVolume" {
-        return sender.patch(target, body);
+impl SnapshotRequests for Round<'_> {
+    fn snapshots_in(&self, namespace: &str) -> Result<Vec<Value>, Error> {
+        let listed = self
+            .lists
+            .get(namespace, || list_snapshot_api(self.cluster, "volumesnapshots", namespace).needed());
+        Result::clone(&listed)
     }
-    patch_volume(sender, target, body).map_err(|error| error.into_error(target))
+
+    fn create(&self, target: &Target, object: &Value) -> Result<Value, Error> {
+        self.sender.create(target, object)
+    }
+
+    fn patch(&self, target: &Target, patch: &Value) -> Result<Value, Error> {
+        if target.resource.kind != "PersistentVolume" {
+            return self.sender.patch(target, patch);
+        }
+        patch_volume(self.sender, target, patch).map_err(|error| error.into_error(target))
+    }
 }

@@ -14,13 +14,13 @@ use gc_api::{ObjectExt, Target};
 use gc_client::Error;
 use gc_graph::Uid;
 use gc_past::{Place, current_version, last_intact};
+use gc_read::{read_metadata, read_objects};
 use gc_restore::file;
 use gc_threads::{Instant, lock};
 use gc_undo::{Record, is_being_deleted, version_of};
 use serde_json::Value;
 
 use super::{cannot_write, document, name_of, sibling, write};
-use crate::cluster::objects::{read_metadata, read_objects};
 use crate::cluster::{Cluster, map_in_parallel};
 use crate::output::failure::Failure;
 
@@ -190,8 +190,7 @@ impl Tracker {
             let Some(from) = group.iter().filter_map(|(_, it)| it.read_after).min() else { return };
             let positions = BTreeMap::from_iter(group.iter().map(|(index, it)| (it.uid.to_string(), *index)));
             let place = Place::new(&target.resource, &target.namespace);
-            for object in last_intact(cluster.lend_client(), place, from, positions.keys().cloned().collect())
-            {
+            for object in last_intact(&**cluster.reader(), place, from, positions.keys().cloned().collect()) {
                 let index = positions.get(object.uid());
                 lock(&versions).extend(index.map(|index| (*index, object)));
             }
@@ -283,9 +282,8 @@ fn read_changes(cluster: &Cluster, tracked: &[&Tracked]) -> Vec<Result<Seen, Err
 pub(super) fn server_version(cluster: &Cluster, targets: &[Target]) -> Option<u64> {
     let home = targets.iter().map(|target| &target.namespace).max()?;
     let home = if home.is_empty() { &cluster.namespace } else { home };
-    let read =
-        cluster.ask(&"the current version", |it| current_version(it, &cluster.discovery.resources, home));
-    read.for_advice().map(|(version, _)| version)
+    let read = current_version(&**cluster.reader(), &cluster.discovery.resources, home);
+    cluster.outcome(&"the current version", read).for_advice().map(|(version, _)| version)
 }
 
 /// A hash of everything but the metadata and the status. `None` for an object that a controller derives from others.

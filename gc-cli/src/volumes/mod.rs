@@ -12,10 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::json::Json;
 use gc_api::{ObjectExt, Reference};
-use gc_client::{Error, ListQuery};
+use gc_client::Error;
 use gc_print::{Command, age};
 use gc_restore::waiting_siblings;
-use gc_volumes::{DiskLoss, Phase, Volume, is_denied_by_trash};
+use gc_volumes::{Phase, Volume, is_denied_by_trash};
 use serde_json::Value;
 
 pub(crate) use self::mounting_pods::MountingPods;
@@ -29,20 +29,8 @@ use crate::output::style::Style;
 /// proves nothing.
 pub(crate) fn is_release_stopped(cluster: &Cluster, volume: &Volume<'_>) -> bool {
     let Some(resource) = cluster.built_in("", "persistentvolumes") else { return false };
-    let probe = volume.release_probe().to_string();
-    let reply = cluster
-        .ask(resource, |it| it.check_status_patch(resource, "", volume.name, probe.as_bytes()))
-        .needed();
+    let reply = cluster.requests.check_status_patch(resource, volume.name, &volume.release_probe());
     matches!(reply, Err(Error::Status(status)) if is_denied_by_trash(&status.message))
-}
-
-/// Whether the driver has destroyed the disk by itself. Most drivers cannot, and then no request is sent.
-pub(crate) fn disk_loss(cluster: &Cluster, volume: &Volume<'_>) -> Option<DiskLoss> {
-    let wanted = volume.driver_object()?;
-    let query = ListQuery { name: &wanted.name, is_metadata_enough: true, ..ListQuery::default() };
-    let resource = cluster.kinds.resolve_in_group(&wanted.group, &wanted.kind);
-    let objects = resource.and_then(|resource| cluster.list_whole(resource, query).optional());
-    wanted.loss(objects.as_deref())
 }
 
 /// The command that ends the rescue of these volumes. It asks before it destroys anything.

@@ -23,7 +23,7 @@ struct LiveNamespace<'a> {
 
 impl<'a> LiveNamespace<'a> {
     fn new(cluster: &'a Cluster, name: &'a str) -> LiveNamespace<'a> {
-        LiveNamespace { cluster, name, sets: SharedReads::new(), terminating_claims: OnceLock::new() }
+        LiveNamespace { cluster, name, sets: SharedReads::default(), terminating_claims: OnceLock::new() }
     }
 
     /// Reads the StatefulSets of these claims' pods in parallel.

@@ -8,12 +8,13 @@ use gc_claims::Snapshot;
 use gc_client::ApiResource;
 use gc_fence::rescue;
 use gc_restore::snapshots::GROUP;
+use gc_restore::storage::disk_loss;
 use gc_threads::lock;
 use gc_undo::Record;
 use gc_volumes::{Fate, Volume};
 use serde_json::Value;
 
-use super::{PatchError, contents, disk_loss, groups, name_claims_of, patch_volume};
+use super::{PatchError, contents, groups, name_claims_of, patch_volume};
 use crate::args::Confirmation;
 use crate::cluster::{Cluster, ClusterView, map_in_parallel};
 use crate::driver::{Change, Driver, Sender};

@@ -243,7 +243,8 @@ fn x10_neighbors_are_offered_after_the_save() {
 fn x10_failed_save_does_not_prevent_retaining() {
     // The arguments name the PVC's owner, so the PV is found only after the search.
     for (args, answers) in [("undo cm/owner --yes", ""), ("undo", "n\n")] {
-        let lab = Lab::new(&format!("{MOUNTED}\ncm/owner @shop\nowns cm/owner persistentvolumeclaim/data @shop"));
+        let lab =
+            Lab::new(&format!("{MOUNTED}\ncm/owner @shop\nowns cm/owner persistentvolumeclaim/data @shop"));
         lab.then("delete cm/owner @shop");
         lab.write("file", "");
         let args = format!("{args} --save {}/file/below.yaml", lab.directory.path().display());

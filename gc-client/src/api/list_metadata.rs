@@ -3,10 +3,10 @@
 use std::ops::ControlFlow;
 
 use crate::api::list::{PAGE_SIZE, PAGES_MAX, SILENCE_MAX, can_continue, is_cache_behind, page_path};
-use crate::api::list_objects::{ListQuery, REPEATED_PAGE};
+use crate::api::list_objects::REPEATED_PAGE;
 use crate::api::read::ACCEPT_METADATA_LIST;
 use crate::http::ACCEPT_JSON;
-use crate::{ApiResource, Client, Error, MetaRef};
+use crate::{ApiResource, Client, Error, ListQuery, MetaRef};
 
 impl Client {
     /// Like [`Client::list_selected`], but as cheap as [`Client::list`]. If the list has to start again, `sink` receives

@@ -2,7 +2,7 @@
 
 use std::io::Read;
 
-use gc_api::{ObjectExt, escape_into, is_stub, parse_object_or_stub};
+use gc_api::{ListQuery, ObjectExt, is_stub, parse_object_or_stub};
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -46,69 +46,6 @@ struct PageMeta {
 pub(crate) const ACCEPT_METADATA_JSON: &str =
     "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 
-/// What [`Client::list_selected`] lists. The default is all objects as they are now.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct ListQuery<'a> {
-    /// Empty for all namespaces.
-    pub namespace: &'a str,
-    /// Empty for all names.
-    pub name: &'a str,
-    /// A label selector. Empty for all objects.
-    pub labels: &'a str,
-    /// A field selector. Empty for all objects.
-    pub fields: &'a str,
-    /// Lists the objects as they were at this resourceVersion.
-    pub version: Option<u64>,
-    /// Whether the server may leave out everything but the metadata.
-    pub is_metadata_enough: bool,
-    /// Whether the server may answer from its cache, however old that is. It then reads nothing from etcd.
-    pub may_be_stale: bool,
-}
-
-/// All objects of a namespace, or of the cluster if the name is empty.
-impl<'a, Name: AsRef<str> + ?Sized> From<&'a Name> for ListQuery<'a> {
-    fn from(namespace: &'a Name) -> ListQuery<'a> {
-        ListQuery { namespace: namespace.as_ref(), ..ListQuery::default() }
-    }
-}
-
-impl ListQuery<'_> {
-    /// The value for [`ListQuery::fields`] that leaves out the objects with these names.
-    pub fn fields_without(names: &[&str]) -> String {
-        Vec::from_iter(names.iter().map(|name| format!("metadata.name!={}", escape_field(name)))).join(",")
-    }
-
-    /// The parameters that select the version, with a leading `&`, or nothing.
-    pub(super) fn version_parameters(&self) -> String {
-        match self.version {
-            Some(version) => format!("&resourceVersion={version}&resourceVersionMatch=Exact"),
-            None if self.may_be_stale => "&resourceVersion=0".into(),
-            None => String::new(),
-        }
-    }
-
-    /// The parameters that select the name, the labels and the fields, each with a leading `&`.
-    pub fn selector_parameters(&self) -> String {
-        let mut fields = self.fields.to_owned();
-        if !self.name.is_empty() {
-            let separator = if fields.is_empty() { "" } else { "," };
-            fields.extend([separator, "metadata.name=", &escape_field(self.name)]);
-        }
-        let mut parameters = String::new();
-        for (key, selector) in [("&labelSelector=", self.labels), ("&fieldSelector=", &fields)] {
-            if !selector.is_empty() {
-                parameters.push_str(key);
-                escape_into(&mut parameters, selector);
-            }
-        }
-        parameters
-    }
-}
-
-fn escape_field(value: &str) -> String {
-    value.replace('\\', r"\\").replace(',', r"\,").replace('=', r"\=")
-}
-
 /// Why a list fails whose next page is the one that was just read.
 pub(super) const REPEATED_PAGE: &str = "the list repeats a page";
 
@@ -140,28 +77,12 @@ impl Client {
         query: ListQuery<'_>,
         sink: &mut dyn FnMut(Value),
     ) -> Result<Option<u64>, Error> {
-        self.list_parsable(resource, query, sink, &mut |_| false)
-    }
-
-    /// Like [`Client::list_selected`], but an object that cannot be parsed is left out if `may_skip` is true for its
-    /// namespace.
-    ///
-    /// # Errors
-    ///
-    /// As [`Client::list_selected`].
-    pub fn list_parsable(
-        &self,
-        resource: &ApiResource,
-        query: ListQuery<'_>,
-        sink: &mut dyn FnMut(Value),
-        may_skip: &mut dyn FnMut(&str) -> bool,
-    ) -> Result<Option<u64>, Error> {
         let mut unparsed = None;
         let version = self.list_with_stubs(resource, query, &mut |object| {
-            if !is_stub(&object) {
-                sink(object);
-            } else if !may_skip(object.namespace()) {
+            if is_stub(&object) {
                 unparsed = Some(object.reference());
+            } else {
+                sink(object);
             }
         })?;
         let Some(object) = unparsed else { return Ok(version) };

@@ -20,7 +20,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-pub use ureq::http::{Method, StatusCode};
+pub use ureq::http::{HeaderMap, Method, StatusCode};
 
 use self::exchange::{Failure, FailureKind, Server};
 use self::message::invalid;

@@ -34,7 +34,8 @@ fn lower_layers_do_not_know_the_daemon() {
         let name = package.name.as_str();
         let allowed = match name {
             "gc-graph" | "gc-queue" | "gc-owners" => Vec::new(),
-            "gc-client" | "gc-fixtures" => vec!["gc-api"],
+            "gc-client" => vec!["gc-api"],
+            "gc-fixtures" => vec!["gc-api", "gc-read"],
             "gc-tests" => {
                 [&pure[..], &["gc-client", "gc-fixtures", "gc-queue", "gc-threads", "gc-workers"]].concat()
             }

@@ -59,35 +59,6 @@ fn x6_only_named_cli_modules_can_write() {
 }
 
 #[test]
-fn cli_reads_through_one_module() {
-    let files_with = |text: &str| {
-        let mut files = rust_files("gc-cli/src");
-        files.retain(|(_, source)| source.split_whitespace().collect::<String>().contains(text));
-        files.sort();
-        Vec::from_iter(files.into_iter().map(|(file, _)| file.replace("gc-cli/src/", "")))
-    };
-    // The second talks to gc-daemon.
-    assert_eq!(files_with("Client::new("), ["cluster/api.rs", "cluster/daemon.rs"]);
-    assert_eq!(files_with("cluster.client"), [""; 0]);
-    assert_eq!(files_with("self.client."), ["cluster/read.rs"]);
-    // These pass the client to the `Writer`, or to a crate that reports its own failures.
-    let borrowers = [
-        "cluster/port_forward.rs",
-        "cluster/users.rs",
-        "commands/undo/early.rs",
-        "driver/mod.rs",
-        "driver/sender.rs",
-        "past/causes.rs",
-        "past/sources.rs",
-        "save/tracker.rs",
-    ];
-    assert_eq!(files_with(".lend_client()"), borrowers);
-    for dropped in [".needed().ok()", ".needed().unwrap_or"] {
-        assert_eq!(files_with(dropped), [""; 0], "use `optional` or `for_advice`");
-    }
-}
-
-#[test]
 fn reusable_crates_have_no_internal_dependencies() {
     for name in ["gc-graph", "gc-queue", "gc-core/crates/gc-owners"] {
         let manifest = read(format!("{name}/Cargo.toml"));

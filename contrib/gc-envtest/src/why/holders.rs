@@ -22,12 +22,12 @@ pub(super) struct Listing {
 impl Listing {
     pub(super) fn new(server: &Server<'_>) -> Listing {
         let mut listing =
-            Listing { broken: server.discovery.failed.iter().cloned().collect(), ..Listing::default() };
-        let resources = server.discovery.resources.iter();
+            Listing { broken: server.api.discovery.failed.iter().cloned().collect(), ..Listing::default() };
+        let resources = server.api.discovery.resources.iter();
         for resource in resources.filter(|it| it.is_searched()) {
             let Some(source) = listing.inventory.add_resource(resource) else { continue };
             let listed =
-                server.client.list(resource, "", &mut |meta| listing.inventory.observe(source, &meta));
+                server.api.scan(resource, "", |meta| listing.inventory.observe(source, &meta)).needed();
             listing.note_failure(resource, listed);
         }
         listing.add_users_of_claims(server);
@@ -52,15 +52,15 @@ impl Listing {
     }
 
     fn add_users_of_claims(&mut self, server: &Server<'_>) {
-        let Some(pods) = server.kinds.resolve("v1", "Pod") else { return };
-        let Some(claims) = server.kinds.resolve("v1", "PersistentVolumeClaim") else { return };
+        let Some(pods) = server.api.kinds.resolve("v1", "Pod") else { return };
+        let Some(claims) = server.api.kinds.resolve("v1", "PersistentVolumeClaim") else { return };
         let mut by_namespace: BTreeMap<String, Vec<(String, Uid)>> = BTreeMap::new();
         for claim in self.terminating("PersistentVolumeClaim") {
             by_namespace.entry(claim.namespace).or_default().push((claim.name, Uid::new(&claim.uid)));
         }
         for (namespace, wanted) in by_namespace {
             let ClaimUsers { users, listed } =
-                users_of_claims(server.client, pods, claims, &namespace, &wanted);
+                users_of_claims(&server.api, pods, claims, &namespace, &wanted);
             for (pod, claim) in users {
                 self.inventory.add_user(claim, Uid::new(&pod.uid));
             }

@@ -9,12 +9,14 @@ use gc_why_client::{OwnerState, owners, read_owner};
 use super::requests::Server;
 
 pub(super) fn read(server: &Server<'_>, id: &ObjectId) -> Answer {
-    let resource = server.kinds.resolve(&id.api_version, &id.kind);
-    let Some(meta) = resource.and_then(|it| server.client.read(it, &id.namespace, &id.name).ok()) else {
+    let resource = server.api.kinds.resolve(&id.api_version, &id.kind);
+    let Some(meta) =
+        resource.and_then(|it| server.api.get_metadata(it, &id.namespace, &id.name).needed().ok())
+    else {
         return Answer::Failed(0, "the object cannot be read".into());
     };
     let states = meta.owner_references.iter().map(|it| (it, classify(server, it, &id.namespace)));
-    let mut found = owners(server.discovery, &server.kinds, &id.namespace, states);
+    let mut found = owners(&server.api, &id.namespace, states);
     let mut classes = found.owners.iter().map(|(_, class, _)| class);
     found.is_garbage = !found.owners.is_empty()
         && classes.all(|class| matches!(class, OwnerClass::Gone | OwnerClass::Waiting));
@@ -28,7 +30,7 @@ pub(super) fn classify(
     reference: &OwnerReference,
     namespace: &str,
 ) -> (Option<Class>, String) {
-    let state = read_owner(server.client, &server.kinds, reference, namespace);
+    let state = read_owner(&server.api, reference, namespace);
     let words = match &state {
         OwnerState::Terminating(finalizers) if !finalizers.is_empty() => {
             format!("being deleted, but held by {}", finalizers.join(", "))
@@ -49,7 +51,7 @@ pub(super) fn classify(
 /// The namespace of the object with the kind, the name and the UID of `reference`.
 fn other_namespace(server: &Server<'_>, reference: &OwnerReference) -> Option<String> {
     let resource =
-        server.kinds.resolve(&reference.api_version, &reference.kind).filter(|it| it.namespaced)?;
+        server.api.kinds.resolve(&reference.api_version, &reference.kind).filter(|it| it.namespaced)?;
     let fields = format!("metadata.name={}", reference.name);
     let Answer::Objects(namesakes) = server.list(&resource.to_string(), "", "", &fields) else { return None };
     namesakes.iter().map(ObjectId::of).find(|it| it.uid == reference.uid).map(|it| it.namespace)

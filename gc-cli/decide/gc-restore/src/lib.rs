@@ -23,17 +23,16 @@ pub use disks::earlier_volumes::waiting_siblings;
 pub use disks::go_back::from_snapshots;
 pub use disks::mixed::MixedDisks;
 pub use disks::outcome::Outcome;
-pub use disks::snapshot_attempt::{SnapshotAttempt, SnapshotStep};
-pub use disks::{finish, snapshots, unmount};
+pub use disks::snapshot_attempt::{SnapshotAttempt, SnapshotRequests};
+pub use disks::{finish, snapshots, storage, unmount};
 pub use key::Key;
 pub use live::cluster::RequestError;
 pub use options::Options;
 pub use restore::{
-    Account, Answer, ClaimAccount, Entry, ForbiddenStatus, GatedStep, Handover, Need, Preparation, Prepared,
-    Restore, Step, StorageRead, leftovers,
+    Account, ClaimAccount, Entry, Handover, PrepareError, Prepared, Restore, Step, StorageRead, leftovers,
+    prepare,
 };
 pub use saved::body::early_definition;
 pub use saved::file;
-pub use saved::helm_history::Release;
 pub use wording::reason::Reason;
 pub use wording::remark::Remark;

@@ -4,6 +4,8 @@
 mod chosen_volumes;
 mod finish;
 mod leftovers;
+mod preparation;
+mod snapshot_attempt;
 mod status;
 mod unmount;
 mod volumes;

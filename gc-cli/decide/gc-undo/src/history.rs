@@ -1,16 +1,15 @@
 //! Collects what the sources know about deletions.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 use crate::deletion::{Deletion, Grouping, Intent, group};
 use crate::findings::Findings;
 use crate::links::{Links, Notes};
 use crate::record::{Period, Record};
 use crate::selection::Selection;
-use crate::source::{Answer, Origin, Query, Read, Scope};
+use crate::source::{Answer, Query, Scope, Sources};
 
-/// The deleted objects that a selection may mean. The caller passes the answer to each [`History::next_read`] to
-/// [`History::observe`], until there is no read left.
+/// The deleted objects that a selection may mean.
 #[derive(Debug)]
 pub struct History {
     /// What the user has asked for.
@@ -30,15 +29,13 @@ pub struct History {
     pub(crate) has_trash: bool,
     pub(crate) notes: Notes,
     searched: Vec<Scope>,
-    pending: VecDeque<Read>,
     pinpointed: BTreeSet<String>,
 }
 
 impl History {
-    /// Begins the search for a selection.
+    /// A history in which nothing was searched yet.
     pub fn new(selection: Selection, now_s: i64) -> History {
-        let scope = selection.scope();
-        let mut history = History {
+        History {
             selection,
             found: Findings::default(),
             only_in_trash: BTreeSet::new(),
@@ -49,72 +46,94 @@ impl History {
             has_trash: false,
             notes: Notes::default(),
             searched: Vec::new(),
-            pending: VecDeque::new(),
             pinpointed: BTreeSet::new(),
-        };
-        history.search(scope.clone());
-        history.pending.push_back(Read { origin: Origin::Trash, query: Query::Coverage(scope) });
-        history
+        }
+    }
+
+    /// Searches both sources for the selected objects.
+    pub fn search_selection(&mut self, sources: &dyn Sources) {
+        let scope = self.selection.scope();
+        self.search(sources, scope.clone());
+        self.ask_trash(sources, &Query::Coverage(scope));
+        self.pinpoint_roots(sources);
     }
 
     /// Also searches a scope, unless an earlier search has covered it.
-    pub(crate) fn search(&mut self, scope: Scope) {
+    pub(crate) fn search(&mut self, sources: &dyn Sources, scope: Scope) {
         if self.searched.iter().any(|it| *it == scope || it.is_everything() && it.from_s <= scope.from_s) {
             return;
         }
         self.searched.push(scope.clone());
-        self.pending.push_back(Read { origin: Origin::Server, query: Query::Deleted(scope.clone()) });
-        self.search_trash(scope);
+        self.search_server(sources, scope.clone());
+        self.search_trash(sources, scope);
     }
 
-    pub(crate) fn search_trash(&mut self, scope: Scope) {
-        self.pending.push_back(Read { origin: Origin::Trash, query: Query::Deleted(scope) });
+    fn search_server(&mut self, sources: &dyn Sources, scope: Scope) {
+        let found = self.ask_server(sources, &Query::Deleted(scope));
+        self.found.merge(found);
+    }
+
+    pub(crate) fn search_trash(&mut self, sources: &dyn Sources, scope: Scope) {
+        self.ask_trash(sources, &Query::Deleted(scope));
     }
 
     /// Also searches the server for the leaders and followers of the selected objects, which are of other kinds.
-    pub(crate) fn widen(&mut self) {
-        self.widen_server(false);
-    }
-
-    fn widen_server(&mut self, has_cluster_scoped: bool) {
-        if !self.selection.is_narrow() {
-            return;
+    pub(crate) fn widen(&mut self, sources: &dyn Sources) {
+        if let Some(scope) = self.wider_scope(false) {
+            self.search_server(sources, scope);
         }
-        let roots = self.deletions().into_iter().flat_map(|deletion| deletion.roots);
-        let scope = match Vec::from_iter(BTreeSet::from_iter(roots.map(Record::reach)))[..] {
-            [] => return,
-            [namespace] => Scope { has_cluster_scoped, ..Scope::of_namespace(namespace) },
-            _ => Scope::of_namespace(""),
-        };
-        self.pending.push_back(Read { origin: Origin::Server, query: Query::Deleted(scope) });
+        self.pinpoint_roots(sources);
     }
 
     /// Searches both sources for all that a list of everything would count with the selected objects, such as a
     /// cluster-scoped owner or a volume.
-    pub fn widen_fully(&mut self) {
-        self.widen_server(true);
-        self.widen_in_trash();
+    pub fn widen_fully(&mut self, sources: &dyn Sources) {
+        let in_trash = self.wider_scope_in_trash();
+        if let Some(scope) = self.wider_scope(true) {
+            self.search_server(sources, scope);
+        }
+        if let Some(scope) = in_trash {
+            self.search_trash(sources, scope);
+        }
+        self.pinpoint_roots(sources);
     }
 
-    /// Like [`History::widen`], for the trash. It is read only around the newest selected deletion.
-    pub(crate) fn widen_in_trash(&mut self) {
+    /// All kinds in the namespaces of the selected deletions. `None` if the selection is that wide already.
+    fn wider_scope(&self, has_cluster_scoped: bool) -> Option<Scope> {
+        if !self.selection.is_narrow() {
+            return None;
+        }
+        let roots = self.deletions().into_iter().flat_map(|deletion| deletion.roots);
+        match Vec::from_iter(BTreeSet::from_iter(roots.map(Record::reach)))[..] {
+            [] => None,
+            [namespace] => Some(Scope { has_cluster_scoped, ..Scope::of_namespace(namespace) }),
+            _ => Some(Scope::of_namespace("")),
+        }
+    }
+
+    /// The trash is read only around the newest selected deletion.
+    fn wider_scope_in_trash(&self) -> Option<Scope> {
         /// A namespace or an owner can take this long to delete its contents.
         const MARGIN_S: i64 = 600;
+        if !self.selection.is_narrow() {
+            return None;
+        }
         let deletions = self.deletions();
-        let Some(newest) = deletions.first().filter(|_| self.selection.is_narrow()) else { return };
+        let newest = deletions.first()?;
         let mut scope = Scope::of_namespace(newest.first.reach());
         scope.has_cluster_scoped = true;
         scope.from_s = newest.period.earliest_s - MARGIN_S;
         scope.to_s = newest.period.latest_s + MARGIN_S;
-        self.search_trash(scope);
+        Some(scope)
     }
 
-    /// What to ask next. `None` if the search is complete.
-    pub fn next_read(&mut self) -> Option<Read> {
-        if let Some(read) = self.pending.pop_front() {
-            return Some(read);
-        }
+    /// Finds the very writes that began the selected deletions. Call it after each search.
+    pub(crate) fn pinpoint_roots(&mut self, sources: &dyn Sources) {
         // The order of deletions decides which are roots, so a more exact root can uncover others.
+        while self.pinpoint(sources, self.possible_roots()) {}
+    }
+
+    fn possible_roots(&self) -> Vec<Record> {
         let mut records: Vec<Record> = if self.selection.intent() == Intent::Named {
             // Two lists can make an object seem to follow its namespace or definition, although it went just before.
             self.found.records.values().filter(|record| self.selection.selects(record)).cloned().collect()
@@ -127,7 +146,7 @@ impl History {
         let namespaces = self.deleted_namespaces().filter(|it| homes.contains(&it.id.name) && !is_known(it));
         let namespaces = Vec::from_iter(namespaces.cloned());
         records.extend(namespaces);
-        self.pinpoint(records)
+        records
     }
 
     fn deleted_namespaces(&self) -> impl Iterator<Item = &Record> {
@@ -148,25 +167,37 @@ impl History {
         self.deleted_namespaces().find(has_emptied).map(Record::before)
     }
 
-    /// The read that makes these records exact. Each is tried once.
-    pub(crate) fn pinpoint(&mut self, mut records: Vec<Record>) -> Option<Read> {
+    /// Makes these records exact. Each is tried once. Returns whether there was one to try.
+    pub(crate) fn pinpoint(&mut self, sources: &dyn Sources, mut records: Vec<Record>) -> bool {
         records.retain(|record| !record.is_exact() && !self.pinpointed.contains(&record.uid));
+        if records.is_empty() {
+            return false;
+        }
         self.pinpointed.extend(records.iter().map(|record| record.uid.clone()));
-        (!records.is_empty()).then_some(Read { origin: Origin::Server, query: Query::Pinpoint(records) })
+        let exact = self.ask_server(sources, &Query::Pinpoint(records));
+        self.found.records.extend(exact.records);
+        true
     }
 
-    /// Records the answer to a read. It is `None` if the source does not exist, or cannot be opened.
-    pub fn observe(&mut self, read: &Read, answer: Option<Answer>, now_s: i64) {
+    fn ask_server(&mut self, sources: &dyn Sources, query: &Query) -> Findings {
+        let answer = sources.ask_server(query, &self.found.records);
+        self.record_limits(answer, sources.now_s())
+    }
+
+    fn ask_trash(&mut self, sources: &dyn Sources, query: &Query) {
+        if let Some(answer) = sources.ask_trash(query) {
+            let trashed = self.record_limits(answer, sources.now_s());
+            self.add_trashed(trashed);
+        }
+    }
+
+    /// Records what an answer says about the reach of its source, and returns its objects.
+    fn record_limits(&mut self, answer: Answer, now_s: i64) -> Findings {
         self.now_s = now_s;
-        let Some(answer) = answer else { return };
         self.oldest_version = answer.oldest_version.unwrap_or(self.oldest_version);
         self.omissions.extend(answer.omissions);
         self.sampled.extend(answer.sampled);
-        match (read.origin, &read.query) {
-            (Origin::Server, Query::Pinpoint(_)) => self.found.records.extend(answer.found.records),
-            (Origin::Server, _) => self.found.merge(answer.found),
-            (Origin::Trash, _) => self.add_trashed(answer.found),
-        }
+        answer.found
     }
 
     fn add_trashed(&mut self, trashed: Findings) {

@@ -46,6 +46,6 @@ pub use record::{Period, Record, Records};
 pub use replay::Replay;
 pub use rescue::LiveStorage;
 pub use selection::Selection;
-pub use source::{Answer, Brief, Origin, Query, Read, Scope, Source, Wanted};
+pub use source::{Answer, Brief, Query, Scope, Sources, Wanted};
 pub use suggest::suggestions;
-pub use undo::{Step, Undo};
+pub use undo::{Found, Undo};

@@ -7,28 +7,14 @@ use gc_api::{ApiResource, Reference};
 use crate::findings::Findings;
 use crate::record::{Record, Records};
 
-/// A place that remembers deleted objects. Its implementation sends the requests, and this crate never calls it.
-pub trait Source {
-    /// Answers a query. `known` has the records that earlier answers have given.
-    fn answer(&self, query: &Query, known: &Records) -> Answer;
-}
-
-/// Which source is asked.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Origin {
-    /// The API server's last minutes.
-    Server,
-    /// The trash of gc-daemon.
-    Trash,
-}
-
-/// A query for one source.
-#[derive(Clone, Debug)]
-pub struct Read {
-    /// The source.
-    pub origin: Origin,
-    /// The query.
-    pub query: Query,
+/// The places that remember deleted objects. The implementation sends the requests and reads the clock.
+pub trait Sources {
+    /// Asks the API server about its last minutes. `known` has the records that earlier answers have given.
+    fn ask_server(&self, query: &Query, known: &Records) -> Answer;
+    /// Asks the trash of gc-daemon. `None` if the cluster has no trash, or if that cannot be opened.
+    fn ask_trash(&self, query: &Query) -> Option<Answer>;
+    /// The API server's time in seconds since the Unix epoch.
+    fn now_s(&self) -> i64;
 }
 
 /// What a source is asked. If it cannot know that, its answer is empty.

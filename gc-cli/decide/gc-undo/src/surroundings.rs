@@ -8,23 +8,13 @@ use crate::findings::{Findings, Gap};
 use crate::history::History;
 use crate::links::Links;
 use crate::record::{Record, Records};
-use crate::source::{Answer, Origin, Query, Read, Scope};
+use crate::source::{Query, Scope, Sources};
 
 /// A gap in the trash matters if it comes within this time of a member's deletion.
 const GAP_MARGIN_S: i64 = 60;
 
 /// The words of a query go into a URL.
 const WORDS_MAX: usize = 100;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
-    /// The search has not begun, and has no copy of the known records yet.
-    Waiting,
-    Trash,
-    Server,
-    Coverage,
-    Done,
-}
 
 #[derive(Debug)]
 pub(crate) struct Surroundings {
@@ -39,11 +29,23 @@ pub(crate) struct Surroundings {
     emptied: BTreeSet<String>,
     /// The part of the trash that was read.
     scope: Scope,
-    stage: Stage,
 }
 
 impl Surroundings {
-    pub(crate) fn new(mut roots: Vec<Record>, history: &History) -> Surroundings {
+    pub(crate) fn read(roots: Vec<Record>, history: &History, sources: &dyn Sources) -> Surroundings {
+        let mut surroundings = Surroundings::new(roots, history);
+        // The trash comes first, because its records stand in for what the server can no longer list.
+        if history.has_trash {
+            surroundings.read_trash(history, sources);
+        }
+        surroundings.read_server(history, sources);
+        if history.has_trash && surroundings.has_expired(history) {
+            surroundings.check_trash_coverage(history, sources);
+        }
+        surroundings
+    }
+
+    fn new(mut roots: Vec<Record>, history: &History) -> Surroundings {
         // A namespace is emptied in any order, so dependents can go before their owner.
         let mut emptied = BTreeSet::new();
         for root in &mut roots {
@@ -55,16 +57,13 @@ impl Surroundings {
         let mut scope = Scope::of_namespaces(BTreeSet::new());
         let start_s = roots.iter().map(|root| history.period(root).earliest_s).min();
         scope.from_s = start_s.unwrap_or(0) - GAP_MARGIN_S;
-        let found = Findings::default();
-        let stage = if history.has_trash { Stage::Waiting } else { Stage::Server };
         Surroundings {
             roots,
-            found,
+            found: Findings::default(),
             volumes: Records::new(),
             omissions: BTreeSet::new(),
             emptied,
             scope,
-            stage,
         }
     }
 
@@ -78,35 +77,45 @@ impl Surroundings {
         self.roots.iter().map(Record::before).min()
     }
 
-    /// The records that the next query builds on.
-    pub(crate) fn known<'a>(&'a self, history: &'a History) -> &'a Records {
-        if history.has_trash { &self.found.records } else { &history.found.records }
+    fn read_trash(&mut self, history: &History, sources: &dyn Sources) {
+        self.found.records = history.found.records.clone();
+        while self.extend_scope() {
+            let answer = sources.ask_trash(&Query::Deleted(self.scope.clone())).unwrap_or_default();
+            self.omissions.extend(answer.omissions);
+            self.add_trashed(answer.found.records);
+        }
     }
 
-    pub(crate) fn next_read(&mut self, history: &History) -> Option<Read> {
-        if self.stage == Stage::Waiting {
-            // Hundreds of deletions can wait for their turn, so each gets its copy only now.
-            self.found.records = history.found.records.clone();
-            self.stage = Stage::Trash;
-        }
-        if self.stage == Stage::Trash {
-            if self.extend_scope() {
-                return Some(Read { origin: Origin::Trash, query: Query::Deleted(self.scope.clone()) });
+    /// The PVCs of pods among the members become roots too, so this can take more than one query.
+    fn read_server(&mut self, history: &History, sources: &dyn Sources) {
+        loop {
+            let known = if history.has_trash { &self.found.records } else { &history.found.records };
+            let answer = sources.ask_server(&Query::Around(self.roots.clone()), known);
+            self.omissions.extend(answer.omissions);
+            self.found = answer.found;
+            let claims = self.claims_of_pods();
+            if claims.is_empty() {
+                return;
             }
-            self.stage = Stage::Server;
+            self.roots.extend(claims);
         }
-        if self.stage == Stage::Server {
-            return Some(Read { origin: Origin::Server, query: Query::Around(self.roots.clone()) });
-        }
-        let has_expired =
-            self.start() < Some(history.oldest_version) || self.found.gaps.values().any(is_expired);
-        if self.stage == Stage::Done || !history.has_trash || !has_expired {
-            return None;
-        }
+    }
+
+    /// Whether the server has forgotten a part of the deletion.
+    fn has_expired(&self, history: &History) -> bool {
+        self.start() < Some(history.oldest_version) || self.found.gaps.values().any(is_expired)
+    }
+
+    /// A resource that the server has forgotten is no gap if the trash has recorded it.
+    fn check_trash_coverage(&mut self, history: &History, sources: &dyn Sources) {
         let times = self.members().into_iter().filter_map(|member| member.trashed_s);
         let end_s = times.map(|(_, latest_s)| latest_s).max().unwrap_or(history.now_s);
         let scope = Scope { to_s: end_s + GAP_MARGIN_S, ..self.scope.clone() };
-        Some(Read { origin: Origin::Trash, query: Query::Coverage(scope) })
+        let answer = sources.ask_trash(&Query::Coverage(scope)).unwrap_or_default();
+        self.omissions.extend(answer.omissions);
+        if self.roots.iter().all(|root| root.trashed_s.is_some()) {
+            self.found.gaps.retain(|name, gap| !is_expired(gap) || answer.unrecorded.contains(name));
+        }
     }
 
     /// Each member can lead to more objects, and a Helm release or an inventory also to other namespaces. Returns whether
@@ -120,25 +129,6 @@ impl Surroundings {
         let has_grown = scope != self.scope;
         self.scope = scope;
         has_grown
-    }
-
-    pub(crate) fn observe(&mut self, answer: Answer) {
-        self.omissions.extend(answer.omissions);
-        match self.stage {
-            Stage::Waiting | Stage::Trash => self.add_trashed(answer.found.records),
-            Stage::Server => {
-                self.found = answer.found;
-                let claims = self.claims_of_pods();
-                self.stage = if claims.is_empty() { Stage::Coverage } else { Stage::Server };
-                self.roots.extend(claims);
-            }
-            Stage::Coverage | Stage::Done => {
-                if self.roots.iter().all(|root| root.trashed_s.is_some()) {
-                    self.found.gaps.retain(|name, gap| !is_expired(gap) || answer.unrecorded.contains(name));
-                }
-                self.stage = Stage::Done;
-            }
-        }
     }
 
     /// The claims that a namespace has taken along with the pods among the members. No owner leads to those of a

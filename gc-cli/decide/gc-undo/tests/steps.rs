@@ -1,9 +1,9 @@
-//! Steps an undo against sources that the tests write.
+//! Runs the steps of an undo against sources that the tests write.
 
 use gc_api::ApiResource;
 use gc_undo::{
-    Answer, Gap, LiveStorage, NoChoice, Origin, Query, Records, Replay, Selection, Source, Step, Undo,
-    Wanted, parse_choice, suggestions,
+    Answer, Found, Gap, LiveStorage, NoChoice, Query, Records, Replay, Selection, Sources, Undo, Wanted,
+    parse_choice, suggestions,
 };
 use serde_json::{Value, json};
 
@@ -29,9 +29,7 @@ impl Memory {
         }
         Memory(replay.finish().0)
     }
-}
 
-impl Source for Memory {
     fn answer(&self, query: &Query, known: &Records) -> Answer {
         let mut answer = Answer::default();
         answer.found.records = self.0.clone();
@@ -41,6 +39,38 @@ impl Source for Memory {
             _ => answer.found.records.clear(),
         }
         answer
+    }
+}
+
+struct Past {
+    server: Memory,
+    trash: Option<Memory>,
+    /// The list of this resource fails.
+    failing: Option<&'static str>,
+}
+
+impl Past {
+    fn new(lines: &str) -> Past {
+        Past { server: Memory::new(lines), trash: None, failing: None }
+    }
+}
+
+impl Sources for Past {
+    fn ask_server(&self, query: &Query, known: &Records) -> Answer {
+        let mut answer = self.server.answer(query, known);
+        answer
+            .found
+            .gaps
+            .extend(self.failing.map(|resource| (resource.into(), Gap::Failed("timeout".into()))));
+        answer
+    }
+
+    fn ask_trash(&self, query: &Query) -> Option<Answer> {
+        Some(self.trash.as_ref()?.answer(query, &Records::new()))
+    }
+
+    fn now_s(&self) -> i64 {
+        NOW_S
     }
 }
 
@@ -59,24 +89,19 @@ fn uids(objects: &[Value]) -> String {
     Vec::from_iter(objects.iter().map(gc_undo::uid_of)).join(" ")
 }
 
-/// Answers the reads, and returns the next step that saves, asks or ends.
-fn next(undo: &mut Undo, server: &Memory, trash: Option<&Memory>) -> String {
-    loop {
-        match undo.step() {
-            Step::Read(read) => {
-                let source = if read.origin == Origin::Trash { trash } else { Some(server) };
-                let answer = source.map(|source| source.answer(&read.query, undo.known()));
-                undo.observe(&read, answer, NOW_S);
-            }
-            Step::ReadStorage | Step::ReadVolumes | Step::Announce(_) | Step::ExplainTerminating => {}
-            Step::Save(objects) => return format!("save {}", uids(&objects)),
-            Step::OfferNeighbors(objects) => return format!("offer {}", uids(&objects)),
-            Step::SaveList(files) => {
-                return format!("list {}, {:?}", uids(&files.latest), files.earlier.keys());
-            }
-            step => return format!("{step:?}"),
-        }
-    }
+/// An undo whose search has this result.
+fn searched(selection: Selection, past: &Past, expected: Found) -> Undo {
+    let mut undo = Undo::new(selection, NOW_S);
+    assert_eq!(undo.search(past), expected);
+    undo
+}
+
+/// Reads the members, and returns the UIDs of the objects for the file.
+fn members(undo: &mut Undo, past: &Past) -> String {
+    undo.read_members(past);
+    let objects = undo.unsaved().unwrap();
+    undo.mark_saved();
+    uids(&objects)
 }
 
 const DAY: &str = "500 Secret shop/long-before
@@ -89,23 +114,23 @@ const DAY: &str = "500 Secret shop/long-before
 
 #[test]
 fn neighbors_are_near_in_time_and_place() {
-    let server = Memory::new(DAY);
-    let mut undo = Undo::new(select("Namespace", "", "shop"), true, NOW_S);
-    assert_eq!(next(&mut undo, &server, None), "save shop@31 key@31");
-    assert_eq!(next(&mut undo, &server, None), "offer reader@33 web@34");
+    let past = Past::new(DAY);
+    let mut undo = searched(select("Namespace", "", "shop"), &past, Found::Chosen);
+    assert_eq!(members(&mut undo, &past), "shop@31 key@31");
+    assert_eq!(uids(&undo.find_neighbors(&past).unwrap()), "reader@33 web@34");
     assert_eq!(undo.neighbors().unwrap().namespaces[0].id.name, "wiki");
     undo.accept_neighbors();
-    assert_eq!(next(&mut undo, &server, None), "save shop@31 reader@33 key@31 web@34");
-    assert_eq!(next(&mut undo, &server, None), "Restore");
+    assert_eq!(members(&mut undo, &past), "shop@31 reader@33 key@31 web@34");
+    assert_eq!((undo.find_neighbors(&past), undo.unsaved()), (None, None));
 }
 
 #[test]
-fn list_is_saved_before_the_question() {
-    let server =
-        Memory::new("90 Secret shop/key\n40 Secret shop/key\n39 Service shop/web\n20 Secret shop/other");
-    let mut undo = Undo::new(Selection::default(), true, NOW_S);
-    assert_eq!(next(&mut undo, &server, None), "list other@20 key@40 web@39, [2]");
-    assert_eq!(next(&mut undo, &server, None), "Choose");
+fn list_has_a_file_for_each_namesake() {
+    let past = Past::new("90 Secret shop/key\n40 Secret shop/key\n39 Service shop/web\n20 Secret shop/other");
+    let mut undo = searched(Selection::default(), &past, Found::Ambiguous);
+    let files = undo.read_listed(&past);
+    assert_eq!(uids(&files.latest), "other@20 key@40 web@39");
+    assert_eq!(Vec::from_iter(files.earlier.into_keys()), [2]);
     let rows = undo.rows();
     assert_eq!(parse_choice("2-3", &rows), Err(NoChoice::SameName));
     assert_eq!(parse_choice("1, 3", &rows), Ok(vec![0, 2]));
@@ -115,43 +140,37 @@ fn list_is_saved_before_the_question() {
     }
     // The first row is near, but the user has seen it.
     undo.choose(&[1, 2], 3);
-    assert_eq!(next(&mut undo, &server, None), "save key@40 web@39");
-    assert_eq!(next(&mut undo, &server, None), "Restore");
+    assert_eq!(members(&mut undo, &past), "key@40 web@39");
+    assert_eq!(undo.find_neighbors(&past), None);
 }
 
 #[test]
 fn trash_stands_in_for_the_server() {
     let trash = Memory::new("9000 ConfigMap shop/owner\n9000 Secret shop/key owner@9000");
-    let mut undo = Undo::new(select("ConfigMap", "shop", "owner"), false, NOW_S);
-    assert_eq!(next(&mut undo, &Memory::new(""), Some(&trash)), "save owner@9000 key@9000");
+    let past = Past { trash: Some(trash), ..Past::new("") };
+    let mut undo = searched(select("ConfigMap", "shop", "owner"), &past, Found::Chosen);
+    assert_eq!(members(&mut undo, &past), "owner@9000 key@9000");
     assert!(undo.history().only_in_trash.contains("owner@9000"));
 }
 
 #[test]
 fn failed_list_is_a_gap_of_the_contents() {
-    let server = Memory::new("5 Namespace /shop");
-    let mut undo = Undo::new(select("Namespace", "", "shop"), false, NOW_S);
-    while undo.contents().members().is_empty() {
-        if let Step::Read(read) = undo.step() {
-            let mut answer = server.answer(&read.query, undo.known());
-            answer.found.gaps.insert("secrets".into(), Gap::Failed("timeout".into()));
-            undo.observe(&read, Some(answer), NOW_S);
-        }
-    }
+    let past = Past { failing: Some("secrets"), ..Past::new("5 Namespace /shop") };
+    let mut undo = searched(select("Namespace", "", "shop"), &past, Found::Chosen);
+    undo.read_members(&past);
     assert!(undo.contents().has_gap() && undo.contents().empty_namespaces().len() == 1);
 }
 
 #[test]
 fn best_fit_is_suggested() {
-    let server = Memory::new("9 Service blog/web\n8 Secret shop/web\n7 Secret shop/web-key");
+    let past = Past::new("9 Service blog/web\n8 Secret shop/web\n7 Secret shop/web-key");
     for (selection, expected) in [
         (select("Service", "shop", "web"), "web@9"),
         (select("ConfigMap", "shop", "web"), "web@8 web@9"),
         (select("ConfigMap", "shop", "key"), "web-key@7"),
         (select("ConfigMap", "shop", "we"), ""),
     ] {
-        let mut undo = Undo::new(selection, false, NOW_S);
-        assert_eq!(next(&mut undo, &server, None), "NotFound");
+        let undo = searched(selection, &past, Found::Nothing);
         assert_eq!(Vec::from_iter(suggestions(undo.history()).iter().map(|it| &*it.uid)).join(" "), expected);
     }
 }
@@ -170,10 +189,7 @@ fn volumes_come_before_any_search() {
         storage.volumes.push(
             json!({"metadata": {"uid": "used"}, "spec": {"claimRef": {"namespace": "shop", "uid": "1"}}}),
         );
-        let mut undo = Undo::new(selection, can_ask, NOW_S);
-        assert!(matches!(undo.step(), Step::ReadStorage));
-        undo.observe_storage(storage);
-        if let Step::Retain(volumes) = undo.step() { uids(&volumes) } else { String::new() }
+        uids(&Undo::new(selection, NOW_S).to_retain_before_search(storage, can_ask))
     };
     assert_eq!(offered(Selection::default(), true), "data other");
     assert_eq!(offered(Selection::default(), false), "data other");
@@ -198,34 +214,30 @@ fn content_that_would_destroy_a_shared_copy_is_offered_too() {
             .contents
             .push(json!({"metadata": {"uid": uid}, "spec": spec, "status": {"snapshotHandle": copy}}));
     }
-    let mut undo = Undo::new(select("Namespace", "", "shop"), false, NOW_S);
-    assert!(matches!(undo.step(), Step::ReadStorage));
-    undo.observe_storage(storage);
-    let Step::Retain(contents) = undo.step() else { panic!("nothing is offered") };
+    let contents = Undo::new(select("Namespace", "", "shop"), NOW_S).to_retain_before_search(storage, false);
     assert_eq!(uids(&contents), "own shared");
 }
 
 #[test]
 fn earlier_helm_records_come_only_with_the_latest() {
-    let mut server = Memory::new(
+    let mut past = Past::new(
         "500 Secret shop/sh.helm.release.v1.web.v1\n5 Secret shop/sh.helm.release.v1.web.v2\n5 Secret shop/sh.helm.release.v1.web.v3",
     );
-    for record in server.0.values_mut() {
+    for record in past.server.0.values_mut() {
         let mut object = record.object().unwrap();
         let status = if record.id.name.ends_with("v3") { "deployed" } else { "superseded" };
         object["metadata"]["labels"] = json!({"owner": "helm", "name": "web", "status": status});
         record.set_object(&object);
     }
     let selection = Selection { release: Some("web".into()), ..Selection::default() };
-    let saved = next(&mut Undo::new(selection, false, NOW_S), &server, None);
-    assert_eq!(saved, "save sh.helm.release.v1.web.v2@5 sh.helm.release.v1.web.v3@5");
+    let saved = members(&mut searched(selection, &past, Found::Chosen), &past);
+    assert_eq!(saved, "sh.helm.release.v1.web.v2@5 sh.helm.release.v1.web.v3@5");
 }
 
 #[test]
 fn empty_namespace_hides_no_accident() {
-    let server = Memory::new("9 Role /a\n9 Namespace /preview\n9 Role /b\n2 Namespace /later");
-    let mut undo = Undo::new(Selection::default(), true, NOW_S);
-    next(&mut undo, &server, None);
+    let past = Past::new("9 Role /a\n9 Namespace /preview\n9 Role /b\n2 Namespace /later");
+    let undo = searched(Selection::default(), &past, Found::Ambiguous);
     let rows = Vec::from_iter(undo.rows().iter().map(|row| (&*row.headline().id.name, row.roots.len())));
     assert_eq!(rows, [("a", 2), ("later", 1), ("preview", 1)]);
 }

@@ -7,7 +7,8 @@ mod tunnel;
 use std::io::{Read, Write};
 use std::time::Duration;
 
-use gc_client::{Client, Error, Response};
+use gc_client::{Error, Response};
+use gc_read_client::Server;
 use tungstenite::handshake::client::generate_key;
 use tungstenite::handshake::derive_accept_key;
 use tungstenite::http::{HeaderMap, HeaderValue, header};
@@ -20,22 +21,22 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 /// A TCP port of a pod.
 #[derive(Clone, Debug)]
 pub struct PodPort {
-    client: Client,
+    server: Server,
     path: String,
 }
 
 impl PodPort {
     /// Sends nothing yet.
-    pub fn new(client: &Client, namespace: &str, pod: &str, port: u16) -> PodPort {
+    pub fn new(server: &Server, namespace: &str, pod: &str, port: u16) -> PodPort {
         let path = format!("/api/v1/namespaces/{namespace}/pods/{pod}/portforward?ports={port}");
-        PodPort { client: client.clone(), path }
+        PodPort { server: server.clone(), path }
     }
 
     /// Opens a connection to the port. If nothing listens there, the first read fails.
     ///
     /// # Errors
     ///
-    /// As [`Client::upgrade`], and [`Error::Transport`] if the answer is not that of a WebSocket server.
+    /// As [`Server::upgrade`], and [`Error::Transport`] if the answer is not that of a WebSocket server.
     pub fn connect(&self) -> Result<impl Read + Write + Send + use<>, Error> {
         let key = generate_key();
         let headers = HeaderMap::from_iter([
@@ -45,7 +46,7 @@ impl PodPort {
             (header::SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static("v4.channel.k8s.io")),
             (header::SEC_WEBSOCKET_KEY, HeaderValue::from_str(&key).map_err(|error| self.failure(error))?),
         ]);
-        let (answer, connection) = self.client.upgrade(&self.path, &headers, SILENCE_MAX)?;
+        let (answer, connection) = self.server.upgrade(&self.path, &headers, SILENCE_MAX)?;
         let expected = derive_accept_key(key.as_bytes());
         if answer.get(header::SEC_WEBSOCKET_ACCEPT).is_none_or(|accepted| *accepted != expected) {
             return Err(self.failure("the server or a proxy does not speak WebSocket"));

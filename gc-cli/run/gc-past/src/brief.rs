@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
-use gc_client::Client;
+use gc_read::Reader;
 use gc_threads::lock;
 use gc_undo::{Brief, Record, is_being_deleted, version_of};
 use serde_json::Value;
@@ -18,8 +18,8 @@ const WATCHES_MAX: usize = 20;
 
 /// Passes each object whose removal the watch cache has to `sink`, as it is to be restored, the oldest first. This needs
 /// no [`Past`], whose search takes many round trips, and it can miss any deletion.
-pub fn replay_deletions(client: &Client, place: Place<'_>, sink: &mut dyn FnMut(Value)) {
-    let watch = Watch { client, resource: place.resource, query: place.query(None, false), tries: &|| 1 };
+pub fn replay_deletions(reader: &dyn Reader, place: Place<'_>, sink: &mut dyn FnMut(Value)) {
+    let watch = Watch { reader, resource: place.resource, query: place.query(None, false), tries: &|| 1 };
     watch.replay_once(&mut |kind, object| {
         let mut record = Record::listed(&object, version_of(&object));
         record.set_object(&object);

@@ -2,7 +2,7 @@
 
 use std::hash::BuildHasher;
 
-use gc_client::MetaRef;
+use gc_api::MetaRef;
 use gc_undo::Record;
 use hashbrown::{DefaultHashBuilder, HashMap};
 

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::{ObjectExt, is_stub};
-use gc_client::Client;
+use gc_read::Reader;
 use gc_undo::is_being_deleted;
 use serde_json::Value;
 
@@ -14,10 +14,10 @@ use crate::watch::Watch;
 /// The last intact version of each object with one of these `uids` that has changed after the version `from`. The
 /// deletion of each must have begun, because the watch is read until it has shown that. This needs no
 /// [`Past`](crate::Past). If the watch fails, the result has what it has shown until then.
-pub fn last_intact(client: &Client, place: Place<'_>, from: u64, uids: BTreeSet<String>) -> Vec<Value> {
+pub fn last_intact(reader: &dyn Reader, place: Place<'_>, from: u64, uids: BTreeSet<String>) -> Vec<Value> {
     let intact = RefCell::new(uids);
     let mut versions = BTreeMap::new();
-    let watch = Watch { client, resource: place.resource, query: place.query(None, false), tries: &|| 1 };
+    let watch = Watch { reader, resource: place.resource, query: place.query(None, false), tries: &|| 1 };
     watch.replay_until(from, &|| intact.borrow().is_empty(), &mut |kind, object| {
         if kind == "DELETED" || is_being_deleted(&object) {
             intact.borrow_mut().remove(object.uid());

@@ -4,8 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
-use gc_api::ObjectExt;
-use gc_client::MetaRef;
+use gc_api::{MetaRef, ObjectExt};
 use gc_threads::lock;
 use gc_undo::search::samples;
 use gc_undo::{Findings, Gap, Record, Records, Replay, is_being_deleted};

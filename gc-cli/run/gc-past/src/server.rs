@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use gc_api::{Derived, ObjectExt, is_built_in};
-use gc_client::{ApiResource, Client, Error, ListQuery, MetaRef};
+use gc_api::{ApiResource, Derived, Error, ListQuery, MetaRef, ObjectExt, is_built_in};
+use gc_read::Reader;
 use gc_threads::{for_each_in_parallel, lock};
 use gc_undo::search::{first_version_in_rounds, samples};
 use gc_undo::{Clock, Findings, Gap, Record};
@@ -13,9 +13,9 @@ use serde_json::Value;
 
 use crate::watch::{Replayed, Span, Watch};
 
-/// The maximum number of concurrent lists.
+/// The number of threads for lists. The `Reader` limits the requests that all threads have in flight.
 pub(crate) const LISTS_MAX: usize = 16;
-/// The same for watches, each of which is idle for a second. macOS allows 256 open files.
+/// The number of threads for watches, each of which is idle for a second. macOS allows 256 open files.
 pub(crate) const WATCHES_MAX: usize = 192;
 /// Rust's default, because these threads parse whole objects.
 const STACK_BYTES: usize = 2 << 20;
@@ -82,7 +82,7 @@ impl<'a> Place<'a> {
 
 /// The recent past of one API server.
 pub struct Past {
-    pub(crate) client: Client,
+    pub(crate) reader: Arc<dyn Reader>,
     /// One version of each resource that the server has.
     pub resources: Vec<ApiResource>,
     /// See [`Past::oldest`].
@@ -108,14 +108,14 @@ pub struct Past {
 ///
 /// If none can be listed.
 pub fn current_version<'a>(
-    client: &Client,
+    reader: &dyn Reader,
     resources: &'a [ApiResource],
     home: &'a str,
 ) -> Result<(u64, Place<'a>), Error> {
     let mut first_error = None;
     for resource in resources.iter().filter(|resource| is_restorable(resource)) {
         let probe = Place::new(resource, home).named(PROBE_NAME);
-        match client.list_selected(resource, probe.query(None, true), &mut drop) {
+        match reader.list(resource, probe.query(None, true), &mut drop) {
             Ok(Some(version)) => return Ok((version, probe)),
             Ok(None) => {}
             Err(error @ Error::Status(_)) => first_error = first_error.or(Some(error)),
@@ -144,15 +144,15 @@ impl Past {
     ///
     /// If nothing can be listed.
     pub fn open(
-        client: &Client,
+        reader: Arc<dyn Reader>,
         resources: Vec<ApiResource>,
         home: &str,
         progress: impl Fn(usize, usize) + Send + Sync + 'static,
     ) -> Result<Past, Error> {
-        let (newest, probe) = current_version(client, &resources, home)?;
+        let (newest, probe) = current_version(&*reader, &resources, home)?;
         let probed = probe.resource.clone();
         Ok(Past {
-            client: client.clone(),
+            reader,
             resources,
             oldest: OnceLock::new(),
             probed,
@@ -184,7 +184,7 @@ impl Past {
         let mut failure = None;
         let found = first_version_in_rounds(1, self.newest, PROBES, |versions| {
             let replies = map_in_parallel(versions, |version| {
-                self.client.list_selected(probe.resource, probe.query(Some(version), true), &mut drop)
+                self.reader.list(probe.resource, probe.query(Some(version), true), &mut drop)
             });
             let listed = replies.iter().take_while(|reply| reply.is_ok()).count();
             match replies.into_iter().nth(listed) {
@@ -239,7 +239,7 @@ impl Past {
         let mark = |lease: Value| lock(&clock).mark_lease(&lease);
         let listed = self.list(place, None, false, &mut &mark);
         let later =
-            current_version(&self.client, &self.resources, &self.home).map_or(0, |(version, _)| version);
+            current_version(&*self.reader, &self.resources, &self.home).map_or(0, |(version, _)| version);
         // The versions of another storage say nothing about this one.
         if !listed.is_ok_and(|version| (self.newest..=later).contains(&version)) {
             return Clock::default();
@@ -268,7 +268,7 @@ impl Past {
             if *self.has_several_caches.get_or_init(|| self.probe_caches(place)) { CONNECTIONS } else { 1 }
         };
         Watch {
-            client: &self.client,
+            reader: &*self.reader,
             resource: place.resource,
             query: place.query(None, place.skips_contents),
             tries: &tries,
@@ -283,7 +283,7 @@ impl Past {
         in_parallel(Vec::from_iter(0..CONNECTIONS), CONNECTIONS, |_| {
             let query = place.query(None, false);
             let watch =
-                Watch { client: &self.client, resource: place.resource, query, tries: &|| CONNECTIONS };
+                Watch { reader: &*self.reader, resource: place.resource, query, tries: &|| CONNECTIONS };
             let oldest = watch.oldest_cached();
             lock(&versions).insert(oldest);
         });
@@ -299,7 +299,7 @@ impl Past {
     ) -> Result<u64, Gap> {
         if place.name.is_empty() {
             return Ok(self
-                .client
+                .reader
                 .list_metadata(place.resource, place.query(version, true), sink)?
                 .unwrap_or(self.newest));
         }
@@ -324,8 +324,7 @@ impl Past {
         is_metadata_enough: bool,
         sink: &mut dyn FnMut(Value),
     ) -> Result<u64, Gap> {
-        let listed =
-            self.client.list_with_stubs(place.resource, place.query(version, is_metadata_enough), sink)?;
+        let listed = self.reader.list(place.resource, place.query(version, is_metadata_enough), sink)?;
         Ok(listed.unwrap_or(self.newest))
     }
 

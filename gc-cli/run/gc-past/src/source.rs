@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::thread;
 
-use gc_client::ListQuery;
+use gc_api::ListQuery;
 use gc_threads::Task;
-use gc_undo::{Answer, Findings, Gap, Query, Record, Records, Scope, Source};
+use gc_undo::{Answer, Findings, Gap, Query, Record, Records, Scope};
 
 use crate::scan::Scan;
 use crate::server::{Past, Place};
@@ -16,8 +16,9 @@ const EXCEPT_BYTES_MAX: usize = 4 << 10;
 /// What each name adds to the URL, besides itself.
 const EXCEPT_PREFIX: &str = "%2Cmetadata.name%21%3D";
 
-impl Source for Past {
-    fn answer(&self, query: &Query, known: &Records) -> Answer {
+impl Past {
+    /// Answers a query of gc-undo. `known` has the records that earlier answers have given.
+    pub fn answer(&self, query: &Query, known: &Records) -> Answer {
         let mut answer = Answer::default();
         match query {
             Query::Deleted(scope) => {
@@ -41,9 +42,7 @@ impl Source for Past {
         answer.oldest_version = Some(self.oldest());
         answer
     }
-}
 
-impl Past {
     /// The first search also reads the Leases that tell the time.
     fn search_with_clock(&self, scope: &Scope, known: &Records) -> Scan {
         thread::scope(|threads| {

@@ -1,16 +1,13 @@
 //! Replays the events that the server's watch cache still has. No event marks the end of the past, so a watch proves
 //! only what it has sent.
 
-use std::collections::BTreeMap;
-use std::io::{self, BufRead, BufReader};
 use std::time::Duration;
 
-use gc_api::parse_object_or_stub;
-use gc_client::{ApiResource, Client, Error, ListQuery, oldest_version, watch_error};
+use gc_api::{ApiResource, Error, ListQuery};
+use gc_read::{Event, Reader};
 use gc_threads::Instant;
 use gc_undo::{Clock, Records, version_of};
 use serde_json::Value;
-use serde_json::value::RawValue;
 
 /// The shortest watch that the server allows.
 const WATCH_S: u32 = 1;
@@ -23,13 +20,12 @@ const DELAY_MAX: Duration = Duration::from_millis(1_500);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// How often a watch starts again because a busy cache has moved on, or a new one is not ready.
 const RESTARTS_MAX: u32 = 8;
-const ACCEPT_METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json";
 const PAUSE: Duration = Duration::from_millis(300);
 
 /// The watch of some objects.
 #[derive(Clone, Copy)]
 pub(crate) struct Watch<'a> {
-    pub(crate) client: &'a Client,
+    pub(crate) reader: &'a dyn Reader,
     pub(crate) resource: &'a ApiResource,
     pub(crate) query: ListQuery<'a>,
     /// Through how many connections a refused version is tried. Each API server has a cache of its own.
@@ -175,35 +171,25 @@ impl Watch<'_> {
         timeout_s: u32,
         sink: &mut dyn FnMut(&str, Value),
     ) -> Result<End, Error> {
-        let collection = self.resource.path(self.query.namespace, "");
-        let name = self.query.selector_parameters();
-        let path = format!("{collection}?watch=1&timeoutSeconds={timeout_s}&resourceVersion={seen}{name}");
-        let accept = if self.query.is_metadata_enough { ACCEPT_METADATA } else { "application/json" };
-        let mut stream = match self.client.open_watch(&path, accept, RESPONSE_TIMEOUT) {
-            Ok(stream) => BufReader::new(stream),
+        let query = ListQuery { version: Some(*seen), ..self.query };
+        let mut events = match self.reader.watch(self.resource, query, timeout_s.into(), RESPONSE_TIMEOUT) {
+            Ok(events) => events,
             Err(error) => return refusal(error),
         };
         let mut last_event = Instant::now();
-        let invalid = |cause: String| Error::Decode { request: format!("GET {path}"), cause };
         loop {
-            let mut line = Vec::new();
-            if stream.read_until(b'\n', &mut line).map_err(|cause| invalid(cause.to_string()))? == 0 {
-                return Ok(End::Timeout(last_event.elapsed()));
-            }
-            let (kind, mut object) = parse_event(&line).map_err(|cause| invalid(cause.to_string()))?;
-            if kind == "ERROR" {
-                // A connection is used again only if its response was read to the end. Another try needs a new one.
-                if (self.tries)() == 1 {
-                    let _ = io::copy(&mut stream, &mut io::sink());
+            let Event { kind, object } = match events.next() {
+                None => return Ok(End::Timeout(last_event.elapsed())),
+                Some(Ok(event)) => event,
+                Some(Err(error @ Error::Status(_))) => {
+                    // A connection is used again only if its response was read to the end. Another try needs a new one.
+                    if (self.tries)() == 1 {
+                        events.map_while(Result::ok).for_each(drop);
+                    }
+                    return refusal(error);
                 }
-                return refusal(watch_error(&object.to_string()));
-            }
-            if object["kind"] == "PartialObjectMetadata" {
-                object["apiVersion"] = self.resource.api_version().into();
-                object["kind"] = self.resource.kind.as_str().into();
-                // These are most of the metadata, and say nothing about a deletion.
-                object.pointer_mut("/metadata/managedFields").map(Value::take);
-            }
+                Some(Err(error)) => return Err(error),
+            };
             *seen = version_of(&object).max(*seen);
             if matches!(&*kind, "ADDED" | "MODIFIED" | "DELETED") {
                 sink(&kind, object);
@@ -216,19 +202,9 @@ impl Watch<'_> {
     }
 }
 
-/// The type and the object of an event. An unreadable object becomes a stub, so that it hides no later event.
-fn parse_event(line: &[u8]) -> serde_json::Result<(String, Value)> {
-    let text = String::from_utf8_lossy(line);
-    let fields: BTreeMap<String, &RawValue> = serde_json::from_str(&text)?;
-    let field = |key: &str| fields.get(key).map_or("null", |value| value.get());
-    let kind = serde_json::from_str(field("type"))?;
-    let object = parse_object_or_stub(field("object").as_bytes())?;
-    Ok((kind, object))
-}
-
 fn refusal(error: Error) -> Result<End, Error> {
     match error {
-        Error::Status(status) if status.code == 410 => Ok(End::Expired(oldest_version(&status))),
+        Error::Status(status) if status.code == 410 => Ok(End::Expired(status.oldest_version())),
         Error::Status(status) if status.code == 429 => Ok(End::NotReady),
         error => Err(error),
     }

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gc_api::ObjectExt;
-use gc_client::ListQuery;
+use gc_api::{ListQuery, ObjectExt};
 use gc_undo::{Gap, Record};
 use serde_json::Value;
 
@@ -57,7 +56,7 @@ impl Past {
     pub(crate) fn read_uninstalled(&self, place: Place<'_>) -> Result<Vec<Value>, Gap> {
         let query = ListQuery { labels: UNINSTALLED_SELECTOR, ..place.query(None, false) };
         let mut records = Vec::new();
-        self.client.list_with_stubs(place.resource, query, &mut |record| records.push(record))?;
+        self.reader.list(place.resource, query, &mut |record| records.push(record))?;
         Ok(records)
     }
 }

@@ -2,9 +2,11 @@
 
 use std::fmt;
 
-use gc_api::{FOREGROUND_FINALIZER, Kinds, ORPHAN_FINALIZER, ObjectId};
-use gc_client::{ApiResource, Client, Discovery, Error, ObjectMeta, OwnerReference};
+use gc_api::{
+    ApiResource, Error, FOREGROUND_FINALIZER, Kinds, ORPHAN_FINALIZER, ObjectId, ObjectMeta, OwnerReference,
+};
 use gc_core::Class;
+use gc_read::Api;
 use gc_why::{OwnerClass, Owners};
 
 /// What an owner reference leads to. `Display` says it in words.
@@ -60,23 +62,18 @@ impl fmt::Display for OwnerState<'_> {
 }
 
 /// Reads the owner that `reference` names. `namespace` is that of the dependent.
-pub fn read_owner<'k>(
-    client: &Client,
-    kinds: &'k Kinds,
-    reference: &OwnerReference,
-    namespace: &str,
-) -> OwnerState<'k> {
-    classify_owner(kinds, reference, namespace, |resource, namespace| {
-        client.read(resource, namespace, &reference.name)
+pub fn read_owner<'a>(api: &'a Api, reference: &OwnerReference, namespace: &str) -> OwnerState<'a> {
+    classify_owner(&api.kinds, reference, namespace, |resource, namespace| {
+        api.find_metadata(resource, namespace, &reference.name).needed()
     })
 }
 
-/// Like [`read_owner`], but `read` returns the owner, given its resource and its namespace.
+/// Like [`read_owner`], but `read` returns the owner, given its resource and its namespace, or `None` if it is absent.
 pub fn classify_owner<'k>(
     kinds: &'k Kinds,
     reference: &OwnerReference,
     namespace: &str,
-    read: impl FnOnce(&ApiResource, &str) -> Result<ObjectMeta, Error>,
+    read: impl FnOnce(&ApiResource, &str) -> Result<Option<ObjectMeta>, Error>,
 ) -> OwnerState<'k> {
     let Some(resource) = kinds.resolve(&reference.api_version, &reference.kind) else {
         return OwnerState::NotServed;
@@ -85,14 +82,12 @@ pub fn classify_owner<'k>(
         return OwnerState::WrongScope;
     }
     match read(resource, if resource.namespaced { namespace } else { "" }) {
-        Ok(owner) if owner.uid != reference.uid => OwnerState::Replaced,
-        Ok(owner) if !owner.being_deleted => OwnerState::Exists,
-        Ok(owner) if owner.has_finalizer(ORPHAN_FINALIZER) => OwnerState::Orphaning,
-        Ok(owner) if owner.has_finalizer(FOREGROUND_FINALIZER) => OwnerState::Waiting,
-        Ok(owner) => OwnerState::Terminating(owner.finalizers),
-        Err(Error::Status(status)) if status.proves_absent(resource, &reference.name) => {
-            OwnerState::Absent(resource)
-        }
+        Ok(Some(owner)) if owner.uid != reference.uid => OwnerState::Replaced,
+        Ok(Some(owner)) if !owner.being_deleted => OwnerState::Exists,
+        Ok(Some(owner)) if owner.has_finalizer(ORPHAN_FINALIZER) => OwnerState::Orphaning,
+        Ok(Some(owner)) if owner.has_finalizer(FOREGROUND_FINALIZER) => OwnerState::Waiting,
+        Ok(Some(owner)) => OwnerState::Terminating(owner.finalizers),
+        Ok(None) => OwnerState::Absent(resource),
         Err(error) => OwnerState::Unreadable(resource, error),
     }
 }
@@ -110,8 +105,7 @@ fn owner_class(class: Option<Class>) -> OwnerClass {
 /// Describes the owners of an object in `namespace`. `states` has each reference with its class and its state in words.
 /// The caller sets `is_garbage` and `stays_until`.
 pub fn owners<'r>(
-    discovery: &Discovery,
-    kinds: &Kinds,
+    Api { discovery, kinds, .. }: &Api,
     namespace: &str,
     states: impl IntoIterator<Item = (&'r OwnerReference, (Option<Class>, String))>,
 ) -> Owners {

@@ -1,9 +1,7 @@
 //! Answers the questions that need one request, or the pages of one list.
 
-use std::collections::BTreeSet;
-
-use gc_api::ObjectExt;
-use gc_client::{ApiResource, Client, Error, ListQuery};
+use gc_api::{ApiResource, Error, ListQuery};
+use gc_read::Api;
 use gc_why::Answer;
 use serde_json::Value;
 
@@ -20,42 +18,35 @@ pub fn failed(error: &Error) -> Answer {
 /// # Errors
 ///
 /// If the request fails, and the failure does not prove that the object is absent.
-pub fn get(client: &Client, resource: &ApiResource, namespace: &str, name: &str) -> Result<Answer, Error> {
-    match client.read_object(resource, namespace, name) {
-        Err(Error::Status(status)) if status.proves_absent(resource, name) => Ok(Answer::Absent),
-        read => Ok(Answer::Objects(vec![typed(resource, read?)])),
-    }
+pub fn get(api: &Api, resource: &ApiResource, namespace: &str, name: &str) -> Result<Answer, Error> {
+    Ok(match api.find(resource, namespace, name).needed()? {
+        Some(object) => Answer::Objects(vec![typed(resource, object)]),
+        None => Answer::Absent,
+    })
 }
 
-/// Lists full objects, or only the metadata of Secrets. `labels` and `fields` are selectors, and may be empty. `send`
-/// reads all pages.
+/// Lists full objects, or only the metadata of Secrets. `labels` and `fields` are selectors, and may be empty.
 ///
 /// # Errors
 ///
-/// That of `send`.
+/// If the list fails.
 pub fn list(
+    api: &Api,
     resource: &ApiResource,
     namespace: &str,
     labels: &str,
     fields: &str,
-    send: impl FnOnce(ListQuery<'_>, &mut dyn FnMut(Value)) -> Result<(), Error>,
 ) -> Result<Answer, Error> {
     let is_secret = resource.kind == "Secret";
     let query =
         ListQuery { namespace, labels, fields, is_metadata_enough: is_secret, ..ListQuery::default() };
-    let mut objects = Vec::new();
-    // A list that starts again repeats objects.
-    let mut seen = BTreeSet::new();
-    send(query, &mut |mut object| {
+    let mut objects = api.list_whole(resource, query).needed()?;
+    if is_secret {
         // The server may send more than the metadata.
-        if is_secret && let Some(fields) = object.as_object_mut() {
+        for fields in objects.iter_mut().filter_map(Value::as_object_mut) {
             fields.retain(|key, _| ["apiVersion", "kind", "metadata"].contains(&key.as_str()));
         }
-        let is_new = seen.insert([object.namespace().to_owned(), object.name().to_owned()]);
-        if is_new {
-            objects.push(object);
-        }
-    })?;
+    }
     Ok(Answer::Objects(objects))
 }
 

@@ -289,7 +289,7 @@ fn apply<'p>(
                     }
                 }
                 Err(failure) => {
-                    goes_on &= concerns_only(target, &failure);
+                    goes_on &= concerns_only(cluster, target, &failure);
                     out.fail(failure);
                 }
             }
@@ -335,7 +335,7 @@ fn check_again(
                 Err(changed(&cluster.target_name(target)))
             }
         });
-        let is_last = check.as_ref().is_err_and(|failure| !concerns_only(target, failure));
+        let is_last = check.as_ref().is_err_and(|failure| !concerns_only(cluster, target, failure));
         checks.push(check);
         if is_last {
             break;
@@ -345,10 +345,9 @@ fn check_again(
 }
 
 /// Whether the other objects can still be changed after this failure.
-fn concerns_only(target: &Target, failure: &Failure) -> bool {
+fn concerns_only(cluster: &Cluster, target: &Target, failure: &Failure) -> bool {
     match failure.request() {
-        Some(Error::Status(status)) => status.proves_absent(&target.resource, &target.name),
-        Some(_) => false,
+        Some(error) => cluster.proves_absent(&target.resource, &target.name, error),
         None => failure.kind != Kind::Incomplete,
     }
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gc_api::Target;
-use gc_client::Error;
 use gc_graph::Uid;
 use gc_inventory::Scope;
 use gc_print::age;
@@ -319,9 +318,9 @@ impl<'a> Execution<'a> {
         let unlisted =
             self.targets.iter().filter(|it| !is_listed(cluster, it) && !self.gone.contains(&it.uid));
         let unlisted: Vec<Target> = unlisted.map(|it| it.target.clone()).collect();
-        for reply in cluster.read_each(&unlisted) {
+        for (target, reply) in unlisted.iter().zip(cluster.read_each(&unlisted)) {
             match reply {
-                Err(Error::Status(status)) if status.code == 404 => {}
+                Err(error) if cluster.proves_absent(&target.resource, &target.name, &error) => {}
                 reply => drop(reply?),
             }
         }

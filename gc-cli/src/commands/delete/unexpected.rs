@@ -32,8 +32,8 @@ impl Start {
             nodes.map(|node| node.namespace().to_owned()).filter(|it| !it.is_empty()).collect();
         let home = namespaces.first()?;
         let resources = past::resources(cluster);
-        let (version, _) =
-            cluster.ask(&"the current version", |it| current_version(it, &resources, home)).for_advice()?;
+        let read = current_version(&**cluster.reader(), &resources, home);
+        let (version, _) = cluster.outcome(&"the current version", read).for_advice()?;
         Some(Start { version, namespaces, predicted })
     }
 

@@ -5,12 +5,12 @@ use std::time::Duration;
 use gc_api::{Reference, Target};
 use gc_graph::Uid;
 use gc_print::Command;
+use gc_read::read_metadata;
 use gc_threads::Instant;
 
 use super::object::Object;
 use super::registrations::{Registrations, Sweep};
 use super::waiting;
-use crate::cluster::objects::read_metadata;
 use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
@@ -98,7 +98,7 @@ pub(super) fn warn_about_returned(cluster: &Cluster, selected: &[Object], out: &
     let targets: Vec<Target> = selected.iter().map(|object| object.target.clone()).collect();
     let reads = targets.iter().zip(read_metadata(cluster, &targets));
     let uids = reads
-        .map(|(target, read)| Some(Uid::new(&cluster.ask(&target.resource, |_| read).for_advice()??.uid)));
+        .map(|(target, read)| Some(Uid::new(&cluster.outcome(&target.resource, read).for_advice()??.uid)));
     let is_new = |(object, uid): &(&Object, _)| matches!(uid, Some(uid) if *uid != object.uid);
     let returned: Vec<&Object> = selected.iter().zip(uids).filter(is_new).map(|(object, _)| object).collect();
     if let Some(first) = returned.first() {

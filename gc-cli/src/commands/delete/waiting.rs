@@ -2,10 +2,10 @@
 
 use gc_client::{Error, ObjectMeta};
 use gc_graph::Uid;
+use gc_read::read_metadata;
 
 use super::object::Object;
 use crate::cluster::Cluster;
-use crate::cluster::objects::read_metadata;
 
 /// Removes the objects that are gone. An object that cannot be read stays, and one such error is returned.
 pub(super) fn remove_gone(cluster: &Cluster, objects: &mut Vec<Object>) -> Option<Error> {

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use gc_client::Fields;
 use gc_graph::Uid;
 use gc_inventory::Scope;
 use gc_uninstall::Need;
@@ -48,10 +47,10 @@ pub(super) fn needs(cluster: &mut ClusterView, deleted: &[Uid]) -> (Vec<Need>, L
 
 fn conversions(cluster: &Cluster) -> BTreeMap<String, Service> {
     let definitions = cluster.built_in("apiextensions.k8s.io", "customresourcedefinitions");
-    let fields = Fields::new([["spec", "conversion", "webhook", "clientConfig", "service"]]);
+    let field = ["spec", "conversion", "webhook", "clientConfig", "service"];
     let mut services = BTreeMap::new();
-    let (Some(definitions), Ok(fields)) = (definitions, fields) else { return services };
-    let listed = cluster.scan_fields(definitions, "", Some(&fields), |definition| {
+    let Some(definitions) = definitions else { return services };
+    let listed = cluster.scan_fields(definitions, "", &[&field], |definition| {
         let service = definition.fields.first().and_then(|it| references::service(it.value()?));
         services.extend(service.map(|service| (definition.name.to_owned(), service)));
         ControlFlow::Continue(())

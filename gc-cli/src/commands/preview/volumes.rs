@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use gc_client::Fields;
 use gc_graph::Uid;
 use gc_uninstall::{Index, references};
 use gc_volumes::Volume;
@@ -49,10 +48,10 @@ pub(super) fn users(cluster: &ClusterView, deleted: &[Uid]) -> Vec<(Uid, Uid)> {
     let claims = nodes.clone().filter(|it| it.kind() == "PersistentVolumeClaim");
     let namespaces: BTreeSet<&str> = claims.map(|it| it.namespace()).collect();
     let mut users = Vec::new();
-    if let (Some(pods), Ok(fields)) = (cluster.built_in("", "pods"), Fields::new([["spec", "volumes"]])) {
+    if let Some(pods) = cluster.built_in("", "pods") {
         let index = Index::new(&cluster.inventory);
         for namespace in namespaces {
-            let listed = cluster.scan_fields(pods, namespace, Some(&fields), |pod| {
+            let listed = cluster.scan_fields(pods, namespace, &[&["spec", "volumes"]], |pod| {
                 let volumes = pod.fields.first().and_then(|it| it.value()).unwrap_or(&Value::Null);
                 let claims = references::claims(pod.name, volumes);
                 let claims = claims.filter_map(|name| index.find("PersistentVolumeClaim", namespace, &name));

@@ -5,7 +5,6 @@ use gc_restore::{Action, Entry};
 
 use super::execute::Progress;
 use super::plan::{Plan, entries};
-use super::read::{read_all, request_error};
 use super::{administrator, advise_keeping, deployers, mixed, print, replace, safe_point, send};
 use crate::args::Format;
 use crate::cluster::ClusterView;
@@ -87,10 +86,10 @@ impl Change for Plan<'_> {
         }
         for (write, reply) in send::send_all(cluster, self.restore.trial(), sender) {
             if let Err(error) = reply {
-                self.restore.written(&write, Err(request_error(error)));
+                self.restore.written(&write, Err(error.into()));
             }
         }
-        read_all(cluster, &mut self.restore);
+        self.restore.read_all(cluster);
         let shown = std::mem::replace(&mut self.entries, entries(&self.restore, &self.newcomers));
         let is_new = |entry: &&Entry| {
             !shown.binary_search_by_key(&&entry.key, |it| &it.key).is_ok_and(|at| shown[at] == **entry)
@@ -122,7 +121,7 @@ impl Change for Plan<'_> {
     ) -> Result<Progress, Failure> {
         if !self.newcomers.is_empty() {
             self.restore.forget_applications();
-            read_all(cluster, &mut self.restore);
+            self.restore.read_all(cluster);
         }
         let objections = Vec::from_iter(self.newcomers.iter().map(|it| self.restore.late_objection(it)));
         for (newcomer, objection) in self.newcomers.iter().zip(objections) {

@@ -1,33 +1,13 @@
-//! Reads the objects of Argo CD and Flux that have deployed the saved ones, and gives the advice about them.
+//! Gives the advice about the objects of Argo CD and Flux that have deployed the saved ones.
 
-use std::collections::BTreeSet;
-
-use gc_api::{ObjectExt, Reference};
+use gc_api::ObjectExt;
 use gc_assess::{pruned_by, pruning_finalizer};
 use gc_print::Command;
 use gc_restore::{Entry, Reason};
 use serde_json::Value;
 
-use crate::cluster::Cluster;
 use crate::output::report::Report;
 use crate::output::text;
-
-pub(super) fn list(cluster: &Cluster, resources: &BTreeSet<&str>) -> Vec<Reference> {
-    let mut live = Vec::new();
-    for resource in resources.iter().filter_map(|name| cluster.resource_named(name)) {
-        // The plan says of a deployer that was not found that it is unknown, and keeps its volumes retained.
-        let listed = cluster.scan(resource, "", |meta| {
-            live.push(Reference {
-                group: resource.group.clone(),
-                kind: resource.kind.clone(),
-                namespace: meta.namespace.into(),
-                name: meta.name.into(),
-            });
-        });
-        listed.for_advice();
-    }
-    live
-}
 
 /// Says how to stop a terminating object from deleting what it has deployed. Does nothing for any other kind of object.
 pub(crate) fn advise_stopping(json: &Value, is_saved: bool, out: &mut Report<'_>) {

@@ -3,18 +3,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use gc_restore::RequestError;
 use gc_restore::snapshots::waits_for_source;
+use gc_restore::storage::list_snapshot_api;
 use gc_restore::{StorageRead, from_snapshots};
 use gc_threads::Instant;
 use serde_json::Value;
 
 use super::plan::Plan;
-use super::read::request_error;
 use crate::cluster::{Cluster, ClusterView};
 use crate::driver::Driver;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
-use crate::safe_point::{events_in, list};
+use crate::safe_point::events_in;
 use crate::volumes::{Claims, RetainOffers};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -23,7 +24,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) fn go_back(cluster: &Cluster, objects: &mut Vec<Value>) -> Result<(), Failure> {
     let mut live = cluster.list_volumes(|_| true).needed()?;
     for resource in ["volumesnapshotcontents", "volumesnapshots"] {
-        live.extend(list(cluster, resource, "").needed()?);
+        live.extend(list_snapshot_api(cluster, resource, "").needed()?);
     }
     from_snapshots(objects, &live).map_err(|cause| Failure::new(format!("--from-snapshots: {cause}")))
 }
@@ -34,9 +35,11 @@ pub(super) fn read(cluster: &Cluster, plan: &mut Plan<'_>) {
     if namespaces.is_empty() && plan.handovers.is_empty() {
         return;
     }
-    let claims = cluster.list_in("", "persistentvolumeclaims", &namespaces).needed().map_err(request_error);
-    let volumes = cluster.list_volumes(|_| true).needed().map_err(request_error);
-    let contents = list(cluster, "volumesnapshotcontents", "").needed().map_err(request_error);
+    let claims =
+        cluster.list_in("", "persistentvolumeclaims", &namespaces).needed().map_err(RequestError::from);
+    let volumes = cluster.list_volumes(|_| true).needed().map_err(RequestError::from);
+    let contents =
+        list_snapshot_api(cluster, "volumesnapshotcontents", "").needed().map_err(RequestError::from);
     let is_any_pending = claims.iter().flatten().any(waits_for_source);
     let events = if is_any_pending { events_in(cluster, &namespaces) } else { Vec::new() };
     plan.restore.observe_storage(StorageRead { claims, volumes, contents, events });

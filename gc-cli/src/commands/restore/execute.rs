@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gc_api::Target;
-use gc_restore::{Entry, GatedStep, Key, Reason, RequestError, Step, Write};
+use gc_restore::{Entry, Key, Reason, RequestError, Step, Write};
 use serde_json::Value;
 
 use super::plan::Plan;
-use super::read::{read, request_error};
 use super::{disks, leftovers, print, safe_point, send};
 use crate::args::{DryRun, Format};
 use crate::cluster::{Cluster, ClusterView, map_in_parallel};
@@ -26,8 +25,8 @@ const UNMARK_ATTEMPTS_MAX: usize = 5;
 
 /// How far the requests have come.
 pub(super) enum Progress {
-    /// An application is about to get the only copy of a disk.
-    AtSafePoint,
+    /// An application is about to get the only copy of a disk. If all writes are done, this has their result.
+    AtSafePoint(Option<Vec<Entry>>),
     /// What has become of each object.
     Done(Vec<Entry>),
 }
@@ -52,16 +51,17 @@ pub(super) fn run(
     let confirmation = offers.confirmation;
     let is_dry_run = confirmation.dry_run != DryRun::None;
     let mut progress = driver.reborrow().run(plan, confirmation, cluster, out);
-    while let Ok(Some(Progress::AtSafePoint)) = progress {
+    while let Ok(Some(Progress::AtSafePoint(result))) = &mut progress {
         // With `--yes`, nobody may have read that a snapshot is missing, so that risk needs a flag of its own.
         if confirmation.yes && !plan.settings.no_snapshot {
             break;
         }
-        progress = driver.reborrow().run(&mut Start(plan), confirmation, cluster, out);
+        let mut start = Start { plan, result: result.take() };
+        progress = driver.reborrow().run(&mut start, confirmation, cluster, out);
     }
     let run = match progress {
         Ok(Some(Progress::Done(result))) => Run::Done(result),
-        Ok(Some(Progress::AtSafePoint)) => {
+        Ok(Some(Progress::AtSafePoint(_))) => {
             Run::Stopped(Failure::refused("the application must not start, because a snapshot is missing"))
         }
         Ok(None) if is_dry_run => return Run::Dry,
@@ -78,7 +78,11 @@ pub(super) fn run(
 }
 
 /// The part of a plan after its safe point. The user is asked again.
-struct Start<'p, 'a>(&'p mut Plan<'a>);
+struct Start<'p, 'a> {
+    plan: &'p mut Plan<'a>,
+    /// The result, if no write is left.
+    result: Option<Vec<Entry>>,
+}
 
 impl Change for Start<'_, '_> {
     const DONE: &'static str = "started by this command";
@@ -89,7 +93,7 @@ impl Change for Start<'_, '_> {
     }
 
     fn digest(&self) -> String {
-        self.0.digest()
+        self.plan.digest()
     }
 
     fn question(&self) -> Option<String> {
@@ -102,8 +106,12 @@ impl Change for Start<'_, '_> {
         sender: &Sender,
         out: &mut Report<'_>,
     ) -> Result<Progress, Failure> {
-        self.0.restore.accept_only_copies();
-        Ok(self.0.execute(cluster, sender, out))
+        self.plan.restore.accept_only_copies();
+        if let Some(result) = self.result.take() {
+            return Ok(Progress::Done(result));
+        }
+        self.plan.restore.resume();
+        Ok(self.plan.execute(cluster, sender, out))
     }
 }
 
@@ -112,34 +120,59 @@ impl Plan<'_> {
     pub(super) fn execute(&mut self, cluster: &Cluster, sender: &Sender, out: &mut Report<'_>) -> Progress {
         let mut told = BTreeSet::new();
         loop {
-            let step = match self.restore.gated_step(self.started.elapsed()) {
-                GatedStep::Step(step) => step,
-                GatedStep::Snapshot(claims) => {
+            match self.restore.step(self.started.elapsed()) {
+                Step::Read(targets) => self.restore.read(cluster, &targets),
+                Step::Pause(pause, waits) => self.pause(cluster, pause, waits, &mut told, out),
+                Step::Write(writes) => {
+                    if self.restore.refuse_unplanned_start(&writes) {
+                        continue;
+                    }
+                    if !self.restore.needs_safe_point(&writes) {
+                        self.write(cluster, sender, writes);
+                        continue;
+                    }
+                    let claims = self.restore.begin_safe_point(&writes, &[]);
                     self.take_snapshots(cluster, sender, &claims, out);
-                    continue;
-                }
-                GatedStep::Ask => return Progress::AtSafePoint,
-            };
-            match step {
-                Step::Read(targets) => read(cluster, &mut self.restore, &targets),
-                Step::Write(writes) => self.write(cluster, sender, writes),
-                Step::Pause(pause, waits) => {
-                    let needs_kind =
-                        waits.iter().flat_map(|it| &it.remarks).any(|it| it.kind == Reason::NotServed);
-                    if LONG_PAUSE <= pause {
-                        self.explain_waits(cluster, waits, &mut told, out);
-                        let _ = out.print(cluster);
+                    if self.restore.has_only_copies() {
+                        return Progress::AtSafePoint(None);
                     }
-                    gc_threads::sleep(pause);
-                    // If discovery fails, the restore goes on with the previous one.
-                    if (needs_kind || LONG_PAUSE <= pause)
-                        && let Some(discovery) = cluster.ask(&"discovery", gc_client::discover).for_advice()
-                    {
-                        self.restore.set_resources(&discovery.resources, &discovery.failed);
-                    }
+                    // The snapshots have taken time, so the next step decides about the writes again.
+                    self.restore.resume();
                 }
-                Step::Done(result) => return Progress::Done(result),
+                Step::Done(result) => {
+                    let claims = self.restore.begin_safe_point(&[], &result);
+                    self.take_snapshots(cluster, sender, &claims, out);
+                    if self.restore.leaves_only_copies() {
+                        return Progress::AtSafePoint(Some(result));
+                    }
+                    return Progress::Done(result);
+                }
             }
+        }
+    }
+
+    /// `told` has the reasons for waiting that the user has seen.
+    fn pause(
+        &mut self,
+        cluster: &Cluster,
+        pause: Duration,
+        waits: Vec<Entry>,
+        told: &mut BTreeSet<String>,
+        out: &mut Report<'_>,
+    ) {
+        let needs_kind = waits.iter().flat_map(|it| &it.remarks).any(|it| it.kind == Reason::NotServed);
+        let is_long = pause >= LONG_PAUSE;
+        if is_long {
+            self.explain_waits(cluster, waits, told, out);
+            let _ = out.print(cluster);
+        }
+        gc_threads::sleep(pause);
+        // If discovery fails, the restore goes on with the previous one.
+        if (needs_kind || is_long)
+            && let Some((discovery, _)) =
+                cluster.outcome(&"discovery", cluster.requests.discover()).for_advice()
+        {
+            self.restore.set_resources(&discovery.resources, &discovery.failed);
         }
     }
 
@@ -190,7 +223,7 @@ impl Plan<'_> {
         }
         self.unmark_claims(cluster, sender, &allowed);
         for (write, reply) in send::send_all(cluster, allowed, sender) {
-            self.restore.written(&write, reply.map_err(request_error));
+            self.restore.written(&write, reply.map_err(RequestError::from));
         }
     }
 
@@ -219,11 +252,14 @@ impl Plan<'_> {
             for _ in 1..UNMARK_ATTEMPTS_MAX {
                 result = result.or_else(|_| unmark(cluster, sender, &target, patch_for));
             }
-            cluster.ask(resource, |_| result).optional();
+            cluster.outcome(resource, result).optional();
         });
     }
 
     fn take_snapshots(&mut self, cluster: &Cluster, sender: &Sender, claims: &[Key], out: &mut Report<'_>) {
+        if claims.is_empty() {
+            return;
+        }
         let due = Vec::from_iter(
             (0..self.disks.len()).filter(|index| claims.contains(&self.handovers[*index].claim)),
         );

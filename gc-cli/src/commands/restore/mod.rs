@@ -16,17 +16,14 @@ mod mixed;
 mod moved_on;
 mod namesakes;
 mod plan;
-mod prepare;
 mod print;
 mod protect;
-mod read;
 mod refused;
 mod replace;
 mod restart;
 mod safe_point;
 mod safeguards;
 mod send;
-mod status;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;

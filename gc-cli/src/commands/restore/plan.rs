@@ -5,20 +5,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use gc_api::{ObjectExt, Reference, is_built_in};
 use gc_deployers::sync::deployers_of;
 use gc_print::Command;
-use gc_restore::{Action, Entry, Handover, Key, Newcomer, Options, Preparation, Prepared, Reason, Restore};
+use gc_restore::{
+    Action, Entry, Handover, Key, Newcomer, Options, PrepareError, Prepared, Reason, Restore, prepare,
+};
 use gc_threads::Instant;
 use serde_json::Value;
 
 use super::again::Arguments;
 use super::safeguards::Holds;
-use super::{Settings, prepare, print, replace};
+use super::{Settings, print, replace};
 use crate::cluster::{Cluster, ClusterView};
 use crate::output::failure::Failure;
 use crate::output::finding::{Finding, Topic};
 use crate::output::json;
 use crate::output::report::Report;
 use crate::output::text::digest;
-use crate::safe_point::Disk;
+use crate::safe_point::{Disk, unlisted_classes};
 use crate::save::Saved;
 use crate::syncs::Syncs;
 use crate::volumes::mounts::Unmounting;
@@ -73,7 +75,6 @@ impl<'a> Plan<'a> {
             .enumerate()
             .filter(|(position, _)| options.selected.as_ref().is_none_or(|all| all.contains(position)));
         let deployers = selected.flat_map(|(_, object)| deployers_of(object)).collect();
-        let discovery = (&cluster.discovery.resources[..], &cluster.discovery.failed[..]);
         let Prepared {
             restore,
             newcomers,
@@ -84,8 +85,7 @@ impl<'a> Plan<'a> {
             released,
             namesakes,
             siblings,
-            ..
-        } = prepare::run(cluster, Preparation::new(objects, discovery, options, unused))?;
+        } = prepare(cluster, objects, options, unused).map_err(unprepared)?;
         let disks = Vec::from_iter(handovers.iter().map(|handover| disk_of(handover, &snapshot_classes)));
         let replaced = newcomers.iter().map(|it| format!("\n{} {:?}", it.object, it.replacement));
         let classes =
@@ -244,6 +244,21 @@ impl<'a> Plan<'a> {
             }
         }
         fields
+    }
+}
+
+fn unprepared(error: PrepareError) -> Failure {
+    match error {
+        PrepareError::Forbidden(resource) => {
+            let message = format!(
+                "nothing was restored, because you may not list {resource}, which show who uses the disks"
+            );
+            Failure::refused(message).hint("ask somebody who may list them to run the restore")
+        }
+        PrepareError::Unlisted(resource, error) => {
+            Failure::new(format!("cannot list {resource}")).because(error).hint("run the restore again")
+        }
+        PrepareError::SnapshotClasses(error) => unlisted_classes(error),
     }
 }
 

@@ -3,7 +3,6 @@
 use std::io;
 
 use gc_api::ObjectId;
-use gc_client::Error;
 use gc_why::Subject;
 use serde_json::{Value, json};
 
@@ -58,7 +57,7 @@ fn read_object(cluster: &mut ClusterView, asked: &ObjectId) -> Result<Subject, F
             let id = ObjectId::new(&api_version, &asked.kind, &target.namespace, &target.name, &meta.uid);
             Ok(Subject::Object(id, name))
         }
-        Err(Error::Status(status)) if status.proves_absent(&target.resource, &target.name) => {
+        Err(error) if cluster.proves_absent(&target.resource, &target.name, &error) => {
             Ok(Subject::Gone(asked.clone(), name))
         }
         Err(error) => Err(error.into()),

@@ -22,13 +22,13 @@ use crate::unread::Hidden;
 pub(super) fn tell(
     cluster: &Cluster,
     undo: &Undo,
-    sources: Option<&Sources>,
+    sources: &Sources,
     is_asked: bool,
     out: &mut Report<'_>,
 ) -> Vec<String> {
     let style = out.style;
     let contents = undo.contents();
-    let trash_failure = sources.and_then(Sources::trash_failure);
+    let trash_failure = sources.trash_failure();
     let mut gaps = print::failures(&contents.gaps, style);
     gaps.extend(contents.omissions.iter().chain(&trash_failure).cloned());
     let mut losses = Vec::new();
@@ -44,7 +44,7 @@ pub(super) fn tell(
     let is_doubtful = contents.has_gap()
         || !contents.gaps.is_empty()
         || trash_failure.is_some()
-        || sources.is_some_and(Sources::is_trash_hidden)
+        || sources.is_trash_hidden()
         || is_only_trashed;
     if !empty.is_empty() && is_doubtful {
         losses.push(format!(
@@ -68,7 +68,7 @@ pub(super) fn tell(
              command at once."
         ));
     }
-    if let Some(sentence) = print::rights(cluster, &contents.gaps, sources, style) {
+    if let Some(sentence) = print::rights(cluster, &contents.gaps, Some(sources), style) {
         let may_matter = has_any_kind || !hidden.accepted.is_empty() || !hidden.decisive.is_empty();
         if may_matter && decisive.is_none() {
             out.tell(&sentence);
@@ -79,7 +79,7 @@ pub(super) fn tell(
     for sentence in gaps.iter().chain(&losses) {
         out.tell(sentence);
     }
-    if sources.is_some_and(|sources| !sources.server.unused().is_empty()) {
+    if !sources.server.unused().is_empty() {
         out.detail("The search for what was deleted at the same time can miss short-lived custom resources.");
     }
     for namespace in contents.namespaces.values() {

@@ -12,13 +12,12 @@ use serde_json::Value;
 
 use super::{Session, not_found};
 use crate::args::Format;
-use crate::cluster::{Cluster, ClusterView};
+use crate::cluster::Cluster;
 use crate::output::failure::Failure;
 use crate::output::json::time;
 use crate::output::report::Report;
-use crate::past::{print, table, table_from};
+use crate::past::{Sources, print, table, table_from};
 use crate::save::{Saved, save_copies};
-use crate::volumes::Claims;
 use crate::volumes::expiry;
 
 /// Without `-o wide`, this many chosen deletions get a line.
@@ -94,21 +93,25 @@ impl Session<'_, '_> {
             .collect()
     }
 
-    pub(super) fn choose(&mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<(), Failure> {
-        // The user wants one of these deletions back, and this run cannot ask which.
-        if self.flags.yes && self.undo.history().selection.intent() == Intent::Named {
-            // Retained, a terminating volume would go at once, and no file would name its disk.
-            let volumes = self.expiring_volumes().into_iter().filter(|volume| !volume.is_terminating());
-            let volumes = volumes.cloned().collect();
-            self.offers.offer(cluster, volumes, Claims::Deleted, self.driver.reborrow(), out)?;
-        }
+    /// Retained, a terminating PV would disappear at once, and no file would name its disk.
+    pub(super) fn retainable_in_trash(&self) -> Vec<Value> {
+        self.expiring_volumes().into_iter().filter(|volume| !volume.is_terminating()).cloned().collect()
+    }
+
+    pub(super) fn choose(
+        &mut self,
+        cluster: &Cluster,
+        sources: &Sources,
+        saved: &ListedFiles,
+        out: &mut Report<'_>,
+    ) -> Result<(), Failure> {
         let rows = self.undo.rows();
         let history = self.undo.history();
         let mut shown = if out.format == Format::Text { table(cluster, &rows, history, out) } else { 0 };
-        let mut notes = vec![print::limits(cluster, history, self.sources.as_ref(), out.style).join(" ")];
+        let mut notes = vec![print::limits(cluster, history, Some(sources), out.style).join(" ")];
         let has_trashed = rows.iter().any(|row| row.first.trashed_s.is_some());
         let exception = if has_trashed { ", without what the trash has" } else { "" };
-        notes.extend(self.listed.sentence().map(|sentence| sentence + exception));
+        notes.extend(saved.sentence().map(|sentence| sentence + exception));
         let kept = Vec::from_iter(self.expiring_volumes().into_iter().map(Volume::new));
         notes.extend(expiry(&kept, cluster.now_s(), out.style));
         print::tell_lines(&notes, out);
@@ -138,19 +141,25 @@ impl Session<'_, '_> {
             }
         };
         self.undo.choose(&positions, shown);
-        self.announce(cluster, &positions, out);
+        self.announce(cluster, sources, &positions, out);
         Ok(())
     }
 
     /// If only some of the named objects were not found, the others are still saved and restored.
-    pub(super) fn announce(&self, cluster: &Cluster, positions: &[usize], out: &mut Report<'_>) {
+    pub(super) fn announce(
+        &self,
+        cluster: &Cluster,
+        sources: &Sources,
+        positions: &[usize],
+        out: &mut Report<'_>,
+    ) {
         let rows = self.undo.rows();
         let history = self.undo.history();
         let members: Vec<&Record> = rows.iter().flat_map(|row| &row.members).copied().collect();
         let missing = history.selection.missing(&members);
         // The objects of a deleted definition are found only later.
         if !missing.is_empty() && !self.flags.has_manifests() {
-            out.fail(not_found::failure(cluster, &missing, history, self.sources.as_ref(), out.style));
+            out.fail(not_found::failure(cluster, &missing, history, sources, out.style));
         }
         if out.format == Format::Text {
             out.separate();

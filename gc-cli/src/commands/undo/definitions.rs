@@ -8,18 +8,41 @@ use gc_client::{ApiResource, Error};
 use gc_threads::Instant;
 use serde_json::Value;
 
+use super::Session;
 use crate::args::Confirmation;
 use crate::cluster::{Cluster, ClusterView};
 use crate::driver::{Change, Driver, Sender};
 use crate::output::failure::Failure;
 use crate::output::report::Report;
+use crate::past::Sources;
 
 /// A definition is usually served within a second, or after five if the cluster has several API servers.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(200);
 
+impl Session<'_, '_> {
+    /// Offers to create the CRDs among the members. Returns whether they were created, and then `sources` has their
+    /// resources.
+    pub(super) fn create_definitions(
+        &mut self,
+        cluster: &mut ClusterView,
+        sources: &mut Sources,
+        out: &mut Report<'_>,
+    ) -> Result<bool, Failure> {
+        let objects = self.undo.new_definitions();
+        let Some(served) = create(cluster, objects, self.offers.confirmation, self.driver.reborrow(), out)?
+        else {
+            return Ok(false);
+        };
+        let resources = &mut sources.server.resources;
+        resources.retain(|old| served.iter().all(|new| new.to_string() != old.to_string()));
+        resources.extend(served);
+        Ok(true)
+    }
+}
+
 /// Offers to create those of `objects` that do not exist. Returns their resources if they were created.
-pub(super) fn create(
+fn create(
     cluster: &mut ClusterView,
     mut objects: Vec<Value>,
     confirmation: &Confirmation,

@@ -23,17 +23,27 @@ const TITLE: &str = "Deleted at about the same time, but not selected";
 /// A sentence names this many of the neighbors.
 const NAMES_MAX: usize = 8;
 
+/// Whether the neighbors are taken back too.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Offer {
+    Accepted,
+    Declined,
+}
+
 impl Session<'_, '_> {
+    /// Saves the neighbors in a file of their own, and asks if that is possible.
     pub(super) fn offer_neighbors(
         &mut self,
         cluster: &Cluster,
         objects: Vec<Value>,
         out: &mut Report<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<Offer, Failure> {
         let needless = restore::needless(cluster, objects.clone(), &self.flags.settings, out.style);
         self.undo.drop_neighbors(|root| needless.contains(&root.id));
         let neighbors = self.undo.neighbors().filter(|neighbors| !neighbors.roots.is_empty());
-        let Some((neighbors, saved)) = neighbors.zip(self.saved.as_ref()) else { return Ok(()) };
+        let Some((neighbors, saved)) = neighbors.zip(self.files.chosen.as_ref()) else {
+            return Ok(Offer::Declined);
+        };
         // In the file of the chosen objects, `restore -f` would create them against the user's answer.
         let file = save_copies(cluster, objects.into_iter(), Some(&saved.sibling("nearby", "yaml")))?;
         if self.can_ask {
@@ -42,12 +52,12 @@ impl Session<'_, '_> {
             let answer = self.driver.reborrow().ask(cluster, "Do you want these back too? [y/N]", out)?;
             if matches!(answer.as_deref(), Some("y" | "Y" | "yes" | "all")) {
                 self.undo.accept_neighbors();
-                self.superseded = Some(file);
-                return Ok(());
+                self.files.accepted_neighbors = Some(file);
+                return Ok(Offer::Accepted);
             }
         }
-        self.saved_neighbors = Some(file);
-        Ok(())
+        self.files.declined_neighbors = Some(file);
+        Ok(Offer::Declined)
     }
 
     /// An operator often makes its own objects again as soon as the chosen ones are back.
@@ -86,7 +96,8 @@ impl Session<'_, '_> {
             );
             out.todo(&text, Command::plugin("undo namespaces"));
         }
-        let Some((saved, file)) = self.saved.as_ref().zip(self.saved_neighbors.as_ref()) else {
+        let Some((saved, file)) = self.files.chosen.as_ref().zip(self.files.declined_neighbors.as_ref())
+        else {
             return;
         };
 

@@ -23,7 +23,7 @@ const SUGGESTIONS_MAX: usize = 5;
 pub(super) fn explain(
     cluster: &Cluster,
     history: &History,
-    sources: Option<&Sources>,
+    sources: &Sources,
     out: &mut Report<'_>,
 ) -> Failure {
     let selection = &history.selection;
@@ -61,8 +61,10 @@ pub(super) fn explain(
     let mut missing = selection.missing(&[]);
     missing.extend(selection.release.iter().map(|name| format!("the Helm release {name}")));
     match selection.unknown_words.first() {
-        Some(word) => Failure::new(format!("the server doesn't have a resource type {word:?}"))
-            .hint_if(suggested.is_empty(), print::limits(cluster, history, sources, out.style).join(" ")),
+        Some(word) => Failure::new(format!("the server doesn't have a resource type {word:?}")).hint_if(
+            suggested.is_empty(),
+            print::limits(cluster, history, Some(sources), out.style).join(" "),
+        ),
         None => failure(cluster, &missing, history, sources, out.style),
     }
 }
@@ -126,7 +128,7 @@ pub(super) fn failure(
     cluster: &Cluster,
     missing: &[String],
     history: &History,
-    sources: Option<&Sources>,
+    sources: &Sources,
     style: &Style,
 ) -> Failure {
     let selection = &history.selection;
@@ -153,8 +155,8 @@ pub(super) fn failure(
         _ => String::new(),
     };
     let period = if selection.since_s.is_some() { " within --since" } else { "" };
-    let mut limits = print::limits(cluster, history, sources, style);
-    if sources.is_some_and(Sources::is_trash_hidden) {
+    let mut limits = print::limits(cluster, history, Some(sources), style);
+    if sources.is_trash_hidden() {
         limits.push("Ask an administrator whether this cluster has a trash.".into());
     }
     Failure::new(format!("found no {what}{place}{period} ({}). {}", cluster.server, limits.join(" ")))

@@ -3,6 +3,7 @@
 use gc_client::ListQuery;
 use gc_print::Command;
 use gc_restore::snapshots::GROUP;
+use gc_restore::storage::list_snapshot_api;
 use gc_undo::disks::LeftOut;
 use gc_undo::{LiveStorage, Record, Selection, Undo};
 use gc_volumes::{Advice, Volume};
@@ -12,7 +13,6 @@ use crate::cluster::{Cluster, both, map_in_parallel};
 use crate::output::finding::{Finding, Topic};
 use crate::output::report::Report;
 use crate::output::style::Style;
-use crate::safe_point;
 use crate::volumes::name_claims_of;
 
 /// Names the disks that may belong to the same accident, and that the `needed` objects lack: those that this command
@@ -63,7 +63,8 @@ pub(super) fn read(cluster: &Cluster, volumes: Vec<Value>, selection: &Selection
 /// Also returns the volumes in the trash.
 pub(super) fn read_first(cluster: &Cluster, selection: &Selection) -> (LiveStorage, Vec<Value>) {
     let list_snapshots = || {
-        let contents = safe_point::list(cluster, "volumesnapshotcontents", "").optional().unwrap_or_default();
+        let contents =
+            list_snapshot_api(cluster, "volumesnapshotcontents", "").optional().unwrap_or_default();
         let snapshots = if contents.is_empty() {
             Vec::new()
         } else {

@@ -102,9 +102,7 @@ impl Past {
             for wanted in &mut selection.types {
                 wanted.namespace.clear();
             }
-            let mut history = History::new(selection, cluster.now_s());
-            past::complete(&mut history, &self.sources, cluster, out.style);
-            history
+            past::search_narrowly(cluster, &self.sources, selection, out.style)
         });
         let mut newest: BTreeMap<&str, &Record> = BTreeMap::new();
         for record in history.found.records.values().filter(|record| record.deleted_by.is_some()) {

@@ -157,8 +157,8 @@ pub(crate) fn read(
     for (target, reply) in targets.iter().cloned().zip(cluster.read_each(targets)) {
         match reply {
             Ok((meta, object)) => selection.found.push(Selected { target, meta, object: Some(object) }),
-            Err(Error::Status(status)) if status.proves_absent(&target.resource, &target.name) => {
-                selection.missing.push((target, Error::Status(status)));
+            Err(error) if cluster.proves_absent(&target.resource, &target.name, &error) => {
+                selection.missing.push((target, error));
             }
             Err(error) if cluster.selects_many => skip(cluster, &target.resource, error, out),
             Err(error) => return Err(error.into()),

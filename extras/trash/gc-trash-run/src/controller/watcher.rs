@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use gc_api::is_built_in;
-use gc_client::{ApiResource, Error, ListQuery, NamespaceFilter, oldest_version, watch_error};
+use gc_client::{ApiResource, Error, ListQuery, NamespaceFilter, watch_error};
 use gc_threads::lock;
 use gc_trash::{Cursor, Entry, Event, Gap, Selector, bucket};
 use log::{Level, log};
@@ -85,7 +85,7 @@ impl Watcher {
                 Err(Error::Status(status)) if status.code == 410 => {
                     // A busy cache can move on faster than this follows.
                     expiries += 1;
-                    let oldest = oldest_version(status).filter(|_| expiries <= EXPIRIES_MAX);
+                    let oldest = status.oldest_version().filter(|_| expiries <= EXPIRIES_MAX);
                     self.skip_to(oldest.unwrap_or(self.opened_at), EXPIRED);
                     pause = if expiries <= EXPIRIES_MAX { Duration::ZERO } else { pause };
                 }

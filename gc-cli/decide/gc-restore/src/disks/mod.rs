@@ -16,5 +16,6 @@ pub(crate) mod policy;
 pub(crate) mod sharers;
 pub(crate) mod snapshot_attempt;
 pub mod snapshots;
+pub mod storage;
 pub(crate) mod surviving_snapshots;
 pub mod unmount;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gc_api::{ApiResource, Target};
+use gc_api::{ApiResource, Error, Target};
 use gc_graph::group_of;
 use gc_volumes::{DiskLoss, Volume};
 use serde_json::Value;
@@ -39,6 +39,20 @@ impl RequestError {
         matches!(self.code, 0 | 404 | 408 | 409 | 429 | 500..)
             || says(waits_for_controller)
             || says(is_in_deletion)
+    }
+}
+
+impl From<Error> for RequestError {
+    fn from(error: Error) -> RequestError {
+        match error {
+            Error::Status(status) if status.message.is_empty() => {
+                RequestError::status(status.code, status.to_string())
+            }
+            Error::Status(status) => RequestError::status(status.code, status.message),
+            // The request was not sent, and never will be.
+            Error::Invalid { cause, .. } => RequestError::status(400, cause),
+            other => RequestError::unanswered(other.to_string()),
+        }
     }
 }
 

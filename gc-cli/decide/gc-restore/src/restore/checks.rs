@@ -1,4 +1,4 @@
-//! The single steps of a [`Preparation`](crate::Preparation): volumes, deployers, permissions and deletions under way.
+//! The single steps of [`prepare`](crate::prepare): volumes, deployers, permissions and deletions under way.
 
 use std::collections::{BTreeMap, BTreeSet};
 

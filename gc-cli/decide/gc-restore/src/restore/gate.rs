@@ -2,39 +2,25 @@
 //! without them.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use gc_api::ObjectExt;
 use gc_claims::VolumeClaim;
 use gc_volumes::Volume;
 use serde_json::Value;
 
-use super::{Entry, Handover, Restore, Step};
+use super::{Entry, Handover, Restore};
 use crate::decide::Action;
 use crate::decide::findings::Failure;
-use crate::decide::write::Method;
+use crate::decide::write::{Method, Write};
 use crate::disks::snapshots::class_for;
 use crate::key::Key;
 use crate::live::view::View;
-
-/// What the caller does next.
-#[derive(Debug)]
-pub enum GatedStep {
-    /// Does what the step says.
-    Step(Step),
-    /// Takes a snapshot of each of these claims, if it can, and calls [`Restore::confirm_snapshot`] for those that are cut.
-    Snapshot(Vec<Key>),
-    /// Asks whether an application may get the only copy of a disk, and calls [`Restore::accept_only_copies`] or stops.
-    Ask,
-}
 
 #[derive(Default)]
 pub(super) struct Gate {
     disks: Vec<Disk>,
     /// The saved applications that the plan does not create, by their index. A sync can delete one afterwards.
     unplanned: BTreeSet<usize>,
-    /// What has to wait for the last [`GatedStep::Snapshot`].
-    held: Option<Held>,
 }
 
 struct Disk {
@@ -54,9 +40,11 @@ enum Stage {
     Accepted,
 }
 
-enum Held {
-    Start,
-    End(Vec<Entry>),
+impl Disk {
+    fn is_started_by(&self, writes: &[Write]) -> bool {
+        let mut started = writes.iter().filter_map(|write| write.starts.as_ref());
+        started.any(|application| self.handover.receivers.contains(application))
+    }
 }
 
 impl Gate {
@@ -68,7 +56,7 @@ impl Gate {
             has_class: class_for(&handover.volume, classes).is_some(),
             stage: Stage::Planned,
         });
-        Gate { disks: disks.collect(), unplanned: &applications - &restore.created(), held: None }
+        Gate { disks: disks.collect(), unplanned: &applications - &restore.created() }
     }
 
     fn only_copies(&self) -> impl Iterator<Item = &Disk> {
@@ -98,67 +86,48 @@ impl Gate {
 }
 
 impl Restore {
-    /// Like [`Restore::step`], with the safe point of a [prepared](crate::Prepared) restore.
-    pub fn gated_step(&mut self, now: Duration) -> GatedStep {
-        if let Some(step) = self.release_held() {
-            return step;
-        }
-        let step = self.step(now);
-        let (writes, result) = match &step {
-            Step::Write(writes) => (&writes[..], None),
-            Step::Done(result) => (&[][..], Some(result)),
-            Step::Read(_) | Step::Pause(..) => return GatedStep::Step(step),
+    /// Fails the first application that `writes` would create although the plan has not shown that. Returns whether there
+    /// is one. None of the writes may be sent then.
+    pub fn refuse_unplanned_start(&mut self, writes: &[Write]) -> bool {
+        let mut created =
+            writes.iter().filter(|write| write.method == Method::Create).map(|write| write.item);
+        let Some(application) = created.find(|index| self.gate.unplanned.contains(index)) else {
+            return false;
         };
-        let creations = writes.iter().filter(|write| write.method == Method::Create);
-        let mut started = creations.map(|write| write.item);
-        if let Some(application) = started.find(|index| self.gate.unplanned.contains(index)) {
-            self.histories[application].failure = Some(Failure::Unplanned.into());
-            return self.gated_step(now);
-        }
-        let starts = |disk: &Disk| {
-            writes
-                .iter()
-                .filter_map(|write| write.starts.as_ref())
-                .any(|key| disk.handover.receivers.contains(key))
-        };
-        let mut started = self.gate.disks.iter().filter(|disk| starts(disk));
-        let is_held = started.any(|disk| matches!(disk.stage, Stage::Planned | Stage::OnlyCopy));
-        if !is_held && result.is_none() {
-            return GatedStep::Step(step);
-        }
+        self.histories[application].failure = Some(Failure::Unplanned.into());
+        true
+    }
 
-        // All claims that are back get their snapshots together, so that the user is asked once.
+    /// Whether `writes` would start an application on a disk that has neither a snapshot nor the user's agreement. None of
+    /// the writes may be sent then.
+    pub fn needs_safe_point(&self, writes: &[Write]) -> bool {
+        let mut started = self.gate.disks.iter().filter(|disk| disk.is_started_by(writes));
+        started.any(|disk| matches!(disk.stage, Stage::Planned | Stage::OnlyCopy))
+    }
+
+    /// The PVCs whose snapshots are due before `writes`, or after the last step with its `result`. All PVCs that are back
+    /// are due together, so that the user is asked once. Each counts as an only copy until its snapshot is confirmed.
+    pub fn begin_safe_point(&mut self, writes: &[Write], result: &[Entry]) -> Vec<Key> {
         let view = self.view();
         let planned = self.gate.disks.iter().filter(|disk| disk.stage == Stage::Planned);
-        let due = planned.filter(|disk| starts(disk) || is_back(&view, &disk.handover, result));
+        let due = planned.filter(|disk| disk.is_started_by(writes) || is_back(&view, &disk.handover, result));
         let due = Vec::from_iter(due.map(|disk| disk.handover.claim.clone()));
         for disk in self.gate.disks.iter_mut().filter(|disk| due.contains(&disk.handover.claim)) {
             disk.stage = Stage::OnlyCopy;
         }
-        self.gate.held = Some(if let Step::Done(result) = step { Held::End(result) } else { Held::Start });
-        if due.is_empty() { self.gated_step(now) } else { GatedStep::Snapshot(due) }
+        due
     }
 
-    /// `None` if the restore goes on.
-    fn release_held(&mut self) -> Option<GatedStep> {
-        let needs_agreement = match self.gate.held.as_ref()? {
-            Held::Start => self.gate.only_copies().next().is_some(),
-            // Somebody else starts these applications, and would do so after a success.
-            Held::End(_) => {
-                let is_exposed = self.gate.only_copies().any(|disk| disk.handover.receivers.is_empty());
-                is_exposed && !self.options.declines_snapshots
-            }
-        };
-        if needs_agreement {
-            return Some(GatedStep::Ask);
-        }
-        match self.gate.held.take()? {
-            Held::End(result) => Some(GatedStep::Step(Step::Done(result))),
-            Held::Start => {
-                self.resume();
-                None
-            }
-        }
+    /// Whether the user has to agree before an application starts, because a disk has no snapshot.
+    pub fn has_only_copies(&self) -> bool {
+        self.gate.only_copies().next().is_some()
+    }
+
+    /// Whether the user has to agree before the restore reports a success. Somebody else starts the application of such a
+    /// disk, and would do so then.
+    pub fn leaves_only_copies(&self) -> bool {
+        !self.options.declines_snapshots
+            && self.gate.only_copies().any(|disk| disk.handover.receivers.is_empty())
     }
 
     /// Records that the snapshot of this claim is cut and retained.
@@ -168,7 +137,7 @@ impl Restore {
         }
     }
 
-    /// Records the answer yes to [`GatedStep::Ask`].
+    /// Records that the user has agreed to go on without the missing snapshots.
     pub fn accept_only_copies(&mut self) {
         for disk in self.gate.disks.iter_mut().filter(|disk| disk.stage == Stage::OnlyCopy) {
             disk.stage = Stage::Accepted;
@@ -177,9 +146,9 @@ impl Restore {
 }
 
 /// Whether the claim exists again, and has no other volume.
-fn is_back(view: &View<'_>, Handover { claim, volume, .. }: &Handover, result: Option<&Vec<Entry>>) -> bool {
+fn is_back(view: &View<'_>, Handover { claim, volume, .. }: &Handover, result: &[Entry]) -> bool {
     // The old claim of an owner that does not go only looks as if it were back.
-    if result.into_iter().flatten().any(|entry| entry.action == Action::Fail && entry.key == *claim) {
+    if result.iter().any(|entry| entry.action == Action::Fail && entry.key == *claim) {
         return false;
     }
     let live = match view.archive.find(claim) {

@@ -1,4 +1,4 @@
-//! The steps of a [`Preparation`](crate::Preparation) for a user's own snapshots, and for the other copies that a claim
+//! The steps of [`prepare`](crate::prepare) for a user's own snapshots, and for the other copies that a claim
 //! without its volume can have.
 
 use std::collections::BTreeSet;

@@ -8,7 +8,7 @@ mod going_back;
 mod last_copies;
 pub mod leftovers;
 mod preparation;
-mod questions;
+mod reads;
 mod replies;
 mod report;
 mod retention;
@@ -18,14 +18,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use gc_api::{ApiResource, ObjectExt, Target};
+use gc_read::{Api, read_objects};
 use serde_json::Value;
 
 pub use self::account::{Account, ClaimAccount, StorageRead};
 use self::chain::{Chain, needed_by};
 use self::gate::Gate;
-pub use self::gate::GatedStep;
-pub use self::preparation::{Preparation, Prepared};
-pub use self::questions::{Answer, ForbiddenStatus, Need};
+pub use self::preparation::{Prepared, prepare};
+pub use self::reads::PrepareError;
 pub use self::report::Entry;
 pub use self::safe_point::Handover;
 use crate::decide::creation::webhook_endpoints;
@@ -72,7 +72,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// What the caller does next.
 #[derive(Debug)]
 pub enum Step {
-    /// Reads these objects, and passes each result to [`Restore::observe`].
+    /// Passes these objects to [`Restore::read`].
     Read(Vec<Target>),
     /// Sends these requests in any order, and passes each reply to [`Restore::written`].
     Write(Vec<Write>),
@@ -224,10 +224,26 @@ impl Restore {
         self.order.receivers.keys().filter(|key| self.archive.find(key).is_some())
     }
 
+    /// Reads these objects, and records the results.
+    pub fn read(&mut self, api: &Api, targets: &[Target]) {
+        for (target, read) in targets.iter().zip(read_objects(api, targets, |_, object| Some(object))) {
+            self.observe(target, read.map_err(RequestError::from));
+        }
+    }
+
+    /// Reads until nothing is [unread](Restore::unread). Each object can name more objects that matter.
+    pub fn read_all(&mut self, api: &Api) {
+        loop {
+            let targets = self.unread();
+            if targets.is_empty() {
+                return;
+            }
+            self.read(api, &targets);
+        }
+    }
+
     /// Records the result of a read: the object, or `None` if it does not exist.
     pub fn observe(&mut self, target: &Target, read: Result<Option<Value>, RequestError>) {
-        // Any 404 will do, also that for a deleted definition: a restore deletes and overwrites nothing because of it.
-        let read = read.or_else(|error| if error.code == 404 { Ok(None) } else { Err(error) });
         let key = key_of(target);
         self.chain = None;
         if let Ok(Some(claim)) = &read
@@ -312,8 +328,8 @@ impl Restore {
         self.decisions(&view).iter().enumerate().filter_map(write).collect()
     }
 
-    /// Decides what to do next. `now` is the time since [`Restore::new`]. Unlike [`Restore::gated_step`], this starts an
-    /// application without waiting for its snapshots.
+    /// Decides what to do next. `now` is the time since [`Restore::new`]. A write can start an application, so the
+    /// caller asks [`Restore::needs_safe_point`] before it sends any.
     pub fn step(&mut self, now: Duration) -> Step {
         // A snapshot's data can be destroyed at any moment, so these patches wait for no further read.
         let urgent = self.patches_that_retain_contents();

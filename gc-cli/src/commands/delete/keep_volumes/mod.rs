@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use gc_api::{ObjectExt, Target};
 use gc_fence::{KeepVolumes, Obstacle, Pair, Reach, Review, Storage, is_custom};
+use gc_read::read_objects;
 use gc_threads::lock;
 use gc_volumes::{Reclaim, Volume};
 use serde_json::{Value, json};
@@ -18,7 +19,6 @@ use self::finalizers::Exposed;
 use self::print::{Row, State, name_of};
 pub(super) use self::read::cannot_keep;
 use super::Flags;
-use crate::cluster::objects::read_objects;
 use crate::cluster::{Cluster, ClusterView, map_in_parallel};
 use crate::commands::preview::Survey;
 use crate::driver::Sender;

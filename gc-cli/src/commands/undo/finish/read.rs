@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use gc_client::Error;
 use gc_restore::finish::{Disk, Facts, Scope, can_have_operator};
+use gc_restore::storage::list_snapshot_api;
 
 use super::owners::with_owners;
 use super::syncs::{self, Advice};
 use crate::cluster::{Cluster, map_in_parallel};
 use crate::commands::undo::flags::Flags;
 use crate::output::failure::Failure;
-use crate::safe_point;
 use crate::select::manifests;
 use crate::select::saved::pairs;
 
@@ -42,10 +42,10 @@ pub(super) fn scope(cluster: &Cluster, flags: &Flags) -> Result<Scope, Failure> 
 pub(super) fn facts(cluster: &Cluster, scope: &Scope) -> Result<(Facts, Advice), Error> {
     let mut facts = Facts {
         volumes: cluster.list_volumes(|_| true).needed()?,
-        snapshots: safe_point::list(cluster, "volumesnapshots", &scope.namespace).needed()?,
+        snapshots: list_snapshot_api(cluster, "volumesnapshots", &scope.namespace).needed()?,
         ..Facts::default()
     };
-    facts.snapshots.extend(safe_point::list(cluster, "volumesnapshotcontents", "").needed()?);
+    facts.snapshots.extend(list_snapshot_api(cluster, "volumesnapshotcontents", "").needed()?);
     let disks = scope.disks(&facts);
     read_claims(cluster, &mut facts, &Vec::from_iter(&disks))?;
     let mut others: BTreeSet<String> =

@@ -58,12 +58,9 @@ impl Writes<'_> {
         // change the other object of the pair.
         let options = DeleteOptions { policy: Propagation::Background, grace_period_s: None, version: None };
         for object in &disk.snapshots {
-            match self.sender.delete(
-                &self.cluster.locate(&object.reference()).map_err(PatchError::Failed)?,
-                &object.graph_uid(),
-                options,
-            ) {
-                Err(Error::Status(status)) if status.code == 404 => {}
+            let target = self.cluster.locate(&object.reference()).map_err(PatchError::Failed)?;
+            match self.sender.delete(&target, &object.graph_uid(), options) {
+                Err(error) if self.cluster.proves_absent(&target.resource, &target.name, &error) => {}
                 sent => sent.map_err(classify)?,
             }
         }

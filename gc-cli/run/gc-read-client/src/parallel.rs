@@ -9,7 +9,7 @@ use std::thread::{self, Builder, Scope};
 use gc_threads::lock;
 
 /// How many requests a command has in flight. The client sends fewer while the server answers 429.
-pub(crate) const REQUESTS_MAX: usize = 32;
+pub const REQUESTS_MAX: usize = 32;
 /// The stack size of a thread that sends requests. It is Rust's default, because these threads parse whole objects.
 const STACK_BYTES: usize = 2 << 20;
 
@@ -19,7 +19,7 @@ thread_local! {
 }
 
 /// Calls `handle` for each item, and returns the results in the order of `items`.
-pub(crate) fn map_in_parallel<T: Send, R: Send>(items: Vec<T>, handle: impl Fn(T) -> R + Sync) -> Vec<R> {
+pub fn map_in_parallel<T: Send, R: Send>(items: Vec<T>, handle: impl Fn(T) -> R + Sync) -> Vec<R> {
     let mut items = Vec::from_iter(items.into_iter().enumerate());
     gc_threads::schedule(&mut items);
     let items = Mutex::new(items.into_iter());
@@ -49,7 +49,7 @@ pub(crate) fn map_in_parallel<T: Send, R: Send>(items: Vec<T>, handle: impl Fn(T
 }
 
 /// Runs two independent reads at once. `second` stays on this thread.
-pub(crate) fn both<A: Send, B>(first: impl Fn() -> A + Sync, second: impl FnOnce() -> B) -> (A, B) {
+pub fn both<A: Send, B>(first: impl Fn() -> A + Sync, second: impl FnOnce() -> B) -> (A, B) {
     let of_first = Mutex::new(None);
     let work = || *lock(&of_first) = Some(first());
     let of_second = with_threads(|threads| {
@@ -86,14 +86,17 @@ fn start<'s>(threads: &'s Scope<'s, '_>, work: &'s (dyn Fn() + Sync)) -> bool {
 }
 
 /// The results of reads that many threads need. Each is read once, by the first thread that asks for it.
-pub(crate) struct SharedReads<T>(Mutex<BTreeMap<String, Arc<OnceLock<Arc<T>>>>>);
+pub struct SharedReads<T>(Mutex<BTreeMap<String, Arc<OnceLock<Arc<T>>>>>);
 
-impl<T> SharedReads<T> {
-    pub(crate) fn new() -> SharedReads<T> {
+impl<T> Default for SharedReads<T> {
+    fn default() -> SharedReads<T> {
         SharedReads(Mutex::default())
     }
+}
 
-    pub(crate) fn get(&self, key: &str, read: impl FnOnce() -> T) -> Arc<T> {
+impl<T> SharedReads<T> {
+    /// The result for `key`. Calls `read` unless another thread has done so.
+    pub fn get(&self, key: &str, read: impl FnOnce() -> T) -> Arc<T> {
         let result = Arc::clone(lock(&self.0).entry(key.into()).or_default());
         Arc::clone(result.get_or_init(|| Arc::new(read())))
     }
