@@ -206,3 +206,45 @@ fn undo_leaves_large_members_out_of_later_searches() {
         assert!(!unnamed.is_empty() && unnamed.iter().all(|it| it.target.contains("name%21%3Dlarge")));
     });
 }
+
+/// The output of `why` for 100 stuck ConfigMaps, and the number of its dry runs.
+fn dry_runs(first: &str) -> (String, usize) {
+    let define = "define ValidatingWebhookConfiguration validatingwebhookconfigurations.admissionregistration.k8s.io cluster";
+    let front = start_many(&format!("{define}\n{first}"), 100, "cm/c{} @shop finalizers=[x.io/y] deleting");
+    let output = run(&front, "why cm --all").0;
+    (output, front.with(|server| server.requests().filter(|it| it.method == Method::Patch).count()))
+}
+
+#[test]
+fn x1_why_samples_only_updates_without_admission() {
+    let (output, count) = dry_runs("");
+    assert!(count == 10 && output.contains("for 99 more"), "{count}\n{output}");
+
+    for (resources, expected) in [("configmaps", 100), ("*", 100), ("pods", 10)] {
+        let rules = json!([{"apiGroups": [""], "operations": ["UPDATE"], "resources": [resources]}]);
+        let configuration =
+            json!({"metadata": {"name": "guard"}, "webhooks": [{"name": "a.io", "rules": rules}]});
+        let line = format!(
+            "post /apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations {configuration}"
+        );
+        assert_eq!(dry_runs(&line).1, expected, "{resources}");
+    }
+    assert_eq!(dry_runs("forbidden validatingwebhookconfigurations").1, 100);
+    assert_eq!(dry_runs("invalid configmaps it is broken").1, 100);
+}
+
+#[test]
+fn lint_lists_many_owners() {
+    let front = start_many("", 40, "secret/s{} @shop owners=[cm/gone{}]");
+    let output = run(&front, "lint secrets --all").0;
+    assert_eq!(output.matches("GC101").count(), 40, "{output}");
+    assert_eq!(reads(&front, "/configmaps"), 1);
+}
+
+#[test]
+fn wide_tree_lists_many_dependents() {
+    let front = start_many("cm/owner @shop", 40, "secret/s{} @shop owners=[cm/owner]");
+    let output = run(&front, "tree cm/owner -o wide").0;
+    assert_eq!(output.matches(" 3d").count(), 41, "{output}");
+    assert_eq!(reads(&front, "/secrets/s"), 0);
+}

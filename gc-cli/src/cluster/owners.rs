@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use gc_api::{Target, policy_of_finalizers};
+use gc_api::{ServedBy, Target, is_built_in, policy_of_finalizers};
 use gc_client::{ApiResource, Error, ListQuery, ObjectMeta, OwnerReference};
 use gc_core::{Class, Facts, Verdict, verdict};
-use gc_read::{LIST_FROM, read_metadata};
+use gc_read::{LIST_FROM, read_metadata_with};
 use gc_why_client::{OwnerState, classify_owner};
 
 use super::{Cluster, map_in_parallel};
@@ -41,11 +41,19 @@ pub(crate) fn namespace_target(cluster: &Cluster, name: &str) -> Option<Target> 
     Some(Target { resource: Arc::new(resource.clone()), namespace: String::new(), name: name.into() })
 }
 
+/// The metadata of each owner, or `None` if it does not exist. The garbage collector reads an owner by its name, and an
+/// aggregated API can leave objects out of its lists. So only a list of kube-apiserver shows that an owner is absent.
+pub(super) fn read_owners(cluster: &Cluster, targets: &[Target]) -> Vec<Result<Option<ObjectMeta>, Error>> {
+    read_metadata_with(cluster, targets, |resource| {
+        is_built_in(&resource.group) || cluster.served_by(resource) == Some(ServedBy::ApiServer)
+    })
+}
+
 impl Relatives {
     pub(crate) fn read(cluster: &Cluster, targets: impl IntoIterator<Item = Target>) -> Relatives {
         let targets = targets.into_iter().map(|it| (it.resource.path(&it.namespace, &it.name), it));
         let (paths, targets): (Vec<String>, Vec<Target>) = BTreeMap::from_iter(targets).into_iter().unzip();
-        let reads = read_metadata(cluster, &targets);
+        let reads = read_owners(cluster, &targets);
         let missing = targets
             .iter()
             .zip(&reads)

@@ -17,6 +17,7 @@ use serde_json::Value;
 
 use super::api::Cluster;
 use super::daemon::Daemon;
+use super::owners::read_owners;
 use crate::output::progress::Scan;
 use crate::output::style::Style;
 use crate::output::text;
@@ -265,14 +266,18 @@ impl ClusterView {
         let owners: Vec<Coordinate> = owners.into_values().flatten().collect();
         let is_needed = |(version, _): &&(String, String)| owners.iter().any(|it| it.api_version == *version);
         self.gaps.extend(self.discovery.failed.iter().filter(is_needed).map(unavailable));
-        let located = owners.into_iter().filter_map(|owner| Some((self.kinds.resource_at(&owner)?, owner)));
-        let replies = map_in_parallel(located.collect(), |(resource, owner)| {
-            let reply = self.find_metadata(resource, &owner.namespace, &owner.name).listed();
-            (Arc::clone(resource), owner, reply)
+        let located = owners.into_iter().filter_map(|owner| {
+            let resource = Arc::clone(self.kinds.resource_at(&owner)?);
+            Some((
+                Target { resource, namespace: owner.namespace.to_string(), name: owner.name.to_string() },
+                owner,
+            ))
         });
-        for (resource, owner, reply) in replies {
-            match reply {
-                Some(Some(meta)) if Uid::new(&meta.uid) == owner.uid => self.observe(&resource, &meta),
+        let (targets, owners): (Vec<Target>, Vec<Coordinate>) = located.unzip();
+        let reads = read_owners(self, &targets);
+        for ((Target { resource, .. }, owner), read) in targets.iter().zip(owners).zip(reads) {
+            match self.outcome(resource, read).listed() {
+                Some(Some(meta)) if Uid::new(&meta.uid) == owner.uid => self.observe(resource, &meta),
                 Some(_) => self.inventory.record_absent(owner),
                 None => {}
             }

@@ -1,20 +1,16 @@
 //! Shell completion. kubectl runs the script deploy/kubectl_complete-gc, which calls the hidden subcommand
 //! `__complete`.
 
-use std::collections::BTreeSet;
 use std::io::Write;
 
 use clap::{Arg, Args as _, Command, CommandFactory, FromArgMatches};
-use gc_client::ApiResource;
-use gc_undo::{Selection, Wanted};
 
 use crate::cluster::Cluster;
 use crate::cluster::connection::Connection;
 use crate::commands::Args;
 use crate::output::failure::Failure;
 use crate::output::progress::Indicator;
-use crate::output::style::Style;
-use crate::past::{self, Sources};
+use crate::past;
 
 const FILE_FLAGS: [&str; 5] = ["-f", "--filename", "-k", "--kustomize", "--kubeconfig"];
 
@@ -129,28 +125,10 @@ fn types_or_names(
     let resource = cluster.resource(kind)?;
     let namespace = if resource.namespaced { cluster.namespace.as_str() } else { "" };
     if let Some(connection) = past {
-        let names = deleted_names(cluster, connection, resource, namespace)?;
+        let names = past::deleted_names(cluster, connection, resource, namespace);
         return Some(names.iter().map(|name| format!("{prefix}{name}")).collect());
     }
     let mut names = Vec::new();
     cluster.scan(resource, namespace, |meta| names.push(format!("{prefix}{}", meta.name))).for_advice()?;
     Some(names)
-}
-
-fn deleted_names(
-    cluster: &Cluster,
-    connection: &Connection,
-    resource: &ApiResource,
-    namespace: &str,
-) -> Option<BTreeSet<String>> {
-    let sources = Sources::find(cluster, connection, None).ok()?;
-    sources.server.skip_clock();
-    let selection = Selection {
-        types: vec![Wanted::new(resource, "")],
-        namespace: namespace.into(),
-        ..Selection::default()
-    };
-    let history = past::search_narrowly(cluster, &sources, selection, &Style::default());
-    let deleted = history.found.records.values().filter(|record| history.selection.selects(record));
-    Some(deleted.map(|record| record.id.name.clone()).collect())
 }

@@ -6,11 +6,12 @@ use gc_api::{ObjectExt, Target};
 use gc_graph::{Node, Uid};
 use gc_inventory::Inventory;
 use gc_print::age;
+use gc_read::read_without_data;
 use gc_why::ObjectHistory;
 use serde_json::{Value, json};
 
 use crate::args::{Format, Objects};
-use crate::cluster::{ClusterView, map_in_parallel};
+use crate::cluster::ClusterView;
 use crate::output::failure::Failure;
 use crate::output::report::Report;
 use crate::output::row::Row;
@@ -115,9 +116,7 @@ fn write_rows(cluster: &ClusterView, rows: Vec<Row>, out: &mut Report<'_>) {
     /// The maximum number of objects whose status is read. More reads would dominate the command's run time.
     const READS_MAX: usize = 200;
     let shown: BTreeSet<Uid> = rows.iter().take(READS_MAX).map(|row| row.uid.clone()).collect();
-    let objects =
-        map_in_parallel(shown.into_iter().collect(), |uid| Some((read_status(cluster, &uid)?, uid)));
-    let objects = BTreeMap::from_iter(objects.into_iter().flatten().map(|(object, uid)| (uid, object)));
+    let objects = read_statuses(cluster, shown);
     let mut table = vec![["NAME", "STATUS", "AGE"].map(str::to_owned).to_vec()];
     table.extend(rows.into_iter().map(|Row { prefix, text, uid, .. }| {
         let (status, age) =
@@ -127,13 +126,16 @@ fn write_rows(cluster: &ClusterView, rows: Vec<Row>, out: &mut Report<'_>) {
     out.table("", &table);
 }
 
-/// Secrets and ConfigMaps can be large, and have no status, so only their metadata is read.
-fn read_status(cluster: &ClusterView, uid: &Uid) -> Option<Value> {
-    let Target { resource, namespace, name } = &cluster.target_of(uid)?;
-    if !matches!(&*resource.to_string(), "secrets" | "configmaps") {
-        return cluster.find(resource, namespace, name).optional()?;
+fn read_statuses(cluster: &ClusterView, uids: BTreeSet<Uid>) -> BTreeMap<Uid, Value> {
+    let located = uids.into_iter().filter_map(|uid| Some((cluster.target_of(&uid)?, uid)));
+    let (targets, uids): (Vec<Target>, Vec<Uid>) = located.unzip();
+    let mut objects = BTreeMap::new();
+    for ((target, uid), read) in targets.iter().zip(uids).zip(read_without_data(cluster, &targets)) {
+        if let Some(object) = cluster.outcome(&target.resource, read).optional().flatten() {
+            objects.insert(uid, object);
+        }
     }
-    cluster.find_partial(resource, namespace, name).optional()?
+    objects
 }
 
 /// Returns the STATUS and AGE columns for `object`. To work for many kinds, the status uses only the deletionTimestamp,

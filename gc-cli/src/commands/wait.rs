@@ -1,6 +1,7 @@
 //! `kubectl gc wait`: waits until objects are deleted, and prints a line whenever their blockers change.
 
 use std::io;
+use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -8,7 +9,7 @@ use gc_api::Target;
 use gc_client::{ListQuery, ObjectMeta};
 use gc_graph::Uid;
 use gc_print::{Block, age};
-use gc_read::read_metadata;
+use gc_read::{Events, Reader, read_metadata};
 use serde_json::json;
 
 use crate::args::{Format, Objects, SelectorFlags};
@@ -71,16 +72,20 @@ pub(crate) fn wait(
     let (mut awaited, mut pause): (Vec<Awaited>, _) = (awaited.collect(), PAUSE_MIN);
     let mut search_pause = SEARCH_PAUSE_MIN;
     let mut next_search = start;
+    let reader = Arc::clone(cluster.reader());
     loop {
         let before = awaited.len();
         awaited = poll(cluster, awaited, start, out)?;
+        if awaited.len() < before {
+            pause = PAUSE_MIN;
+        }
+        // The watch begins before the search, so that it also shows a deletion during that.
+        let limit = timeout.map_or(pause, |timeout| timeout.saturating_sub(start.elapsed()).min(pause));
+        let events = awaited.first().and_then(|first| watch(&*reader, &first.target, limit));
         if next_search <= Instant::now() {
             describe(cluster, program, &mut awaited, start, out)?;
             next_search = Instant::now() + search_pause;
             search_pause = (2 * search_pause).min(PAUSE_MAX);
-        }
-        if awaited.len() < before {
-            pause = PAUSE_MIN;
         }
         let Some(first) = awaited.first() else {
             // The objects are gone, so it no longer matters what could not be listed.
@@ -94,17 +99,29 @@ pub(crate) fn wait(
             let names = and_more(cluster.target_name(&first.target), awaited.len() - 1);
             return Err(Failure::new(format!("timed out; {names} still {exist}")));
         }
-        await_deletion(cluster, &first.target, pause.min(left));
+        await_deletion(events, pause.min(left));
         pause = (2 * pause).min(PAUSE_MAX);
     }
 }
 
-/// Returns when a watch shows that `target` has gone, and after `limit` at the latest. The caller reads it again in any
-/// case, so a watch that fails only makes this a pause.
-fn await_deletion(cluster: &ClusterView, Target { resource, namespace, name }: &Target, limit: Duration) {
-    let start = Instant::now();
+/// Watches one object for about `limit`. `None` if there is no time left, or the watch fails.
+fn watch<'r>(
+    reader: &'r dyn Reader,
+    Target { resource, namespace, name }: &Target,
+    limit: Duration,
+) -> Option<Events<'r>> {
+    if limit.is_zero() {
+        return None;
+    }
     let query = ListQuery { namespace, name, is_metadata_enough: true, ..ListQuery::default() };
-    if let Ok(events) = cluster.reader().watch(resource, query, limit.as_secs() + 1, limit) {
+    reader.watch(resource, query, limit.as_secs() + 1, limit).ok()
+}
+
+/// Returns when the watch shows a deletion, and after `limit` at the latest. The caller reads the object again in any
+/// case, so without a watch this is only a pause.
+fn await_deletion(events: Option<Events<'_>>, limit: Duration) {
+    let start = Instant::now();
+    if let Some(events) = events {
         let mut events = events.map_while(Result::ok).take_while(|_| start.elapsed() < limit);
         if events.any(|event| event.kind == "DELETED") {
             return;

@@ -7,6 +7,7 @@ mod gather;
 mod holders;
 mod losses;
 mod requests;
+mod updates;
 
 use gc_api::ObjectId;
 use gc_why::{Controller, Diagnosis, Facts, Subject, find_controller};

@@ -7,11 +7,12 @@ use gc_api::json::Json;
 use gc_api::{ObjectExt, ObjectId, Target, escape_into};
 use gc_client::wire::{self, Format};
 use gc_client::{ApiResource, Error};
-use gc_read::{LIST_FROM, list_objects};
+use gc_read::{LIST_FROM, list_without_data};
 use gc_why::{Answer, Owners, Question, is_refusal};
 use gc_why_client::{failed, get, list};
 use serde_json::{Value, json};
 
+use super::updates::updates_from_samples;
 use crate::cluster::owners::{Relatives, owners_of};
 use crate::cluster::{Cluster, map_in_parallel};
 use crate::output::ttl::stays_until;
@@ -42,6 +43,7 @@ impl Requests {
 
         let mut answers = objects_from_lists(cluster, &open);
         answers.append(&mut events_from_lists(cluster, &open));
+        answers.append(&mut updates_from_samples(cluster, &open, |question| answer(cluster, question)));
         open.retain(|question| !answers.contains_key(question));
         let rest =
             map_in_parallel(open.into_iter().collect(), |it| answer(cluster, &it).map(|answer| (it, answer)));
@@ -84,7 +86,7 @@ fn objects_from_lists(cluster: &Cluster, open: &BTreeSet<Question>) -> BTreeMap<
         }
     }
     let mut answers = BTreeMap::new();
-    for (index, read) in list_objects(cluster, &targets, |_, object| Some(object)) {
+    for (index, read) in list_without_data(cluster, &targets) {
         if let Ok(object) = read {
             let answer = object.map_or(Answer::Absent, |object| Answer::Objects(vec![object]));
             answers.insert(questions[index].clone(), answer);

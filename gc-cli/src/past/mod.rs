@@ -12,7 +12,7 @@ pub(crate) mod trash;
 
 use gc_undo::{History, Selection, Wanted};
 
-pub(crate) use self::sources::{Sources, open, resources};
+pub(crate) use self::sources::{Sources, deleted_names, open, resources};
 pub(crate) use self::table::{table, table_from};
 use crate::cluster::Cluster;
 use crate::output::style::Style;

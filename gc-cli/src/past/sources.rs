@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use gc_client::{ApiResource, Error};
-use gc_past::Past;
-use gc_undo::{Answer, Gap, Query, Record, Records, Scope};
+use gc_past::{Past, Place};
+use gc_undo::{Answer, Gap, Query, Record, Records, Scope, Selection, Wanted};
 use serde_json::Value;
 
 use super::trash::{Trash, Window};
@@ -51,6 +51,31 @@ fn open_with(cluster: &Cluster, resources: Vec<ApiResource>) -> Result<Past, Fai
         ),
         error => error.into(),
     })
+}
+
+/// The names of the deleted objects of a resource, for shell completion. A source that fails adds none.
+pub(crate) fn deleted_names(
+    cluster: &Cluster,
+    connection: &Connection,
+    resource: &ApiResource,
+    namespace: &str,
+) -> BTreeSet<String> {
+    let selection = Selection {
+        types: vec![Wanted::new(resource, "")],
+        namespace: namespace.into(),
+        ..Selection::default()
+    };
+    let of_server = || {
+        let past = open_with(cluster, vec![resource.clone()]).ok()?.in_a_hurry();
+        Some(past.scan(vec![Place::new(resource, namespace)]).records)
+    };
+    let of_trash = || {
+        let trash = Trash::open(cluster, connection, None, None).ok()??;
+        Some(read_trash(&trash, &selection.scope(), &Style::default()).0)
+    };
+    let (of_trash, of_server) = both(of_trash, of_server);
+    let records = of_server.into_iter().chain(of_trash).flat_map(Records::into_values);
+    records.filter(|record| selection.selects(record)).map(|record| record.id.name).collect()
 }
 
 pub(crate) struct Sources {
@@ -127,12 +152,7 @@ impl gc_undo::Sources for Connected<'_> {
         let mut answer = Answer::default();
         match query {
             Query::Deleted(scope) => {
-                let is_named = !scope.kinds.is_empty() && scope.kinds.iter().all(|it| !it.name.is_empty());
-                let is_bounded = is_named || !scope.uids.is_empty() || scope.from_s != 0;
-                let bytes_max = if is_bounded { u64::MAX } else { LISTED_TRASH_BYTES_MAX };
-                let is_wanted = |object: &Value| scope.contains(&Record::listed(object, 0));
-                (answer.found.records, answer.omissions) =
-                    trash.read(&window(scope), bytes_max, &is_wanted, self.style);
+                (answer.found.records, answer.omissions) = read_trash(trash, scope, self.style);
             }
             Query::Coverage(scope) => {
                 answer.omissions = trash.gaps(&window(scope), self.now_s(), self.style);
@@ -149,6 +169,15 @@ impl gc_undo::Sources for Connected<'_> {
     fn now_s(&self) -> i64 {
         self.cluster.now_s()
     }
+}
+
+/// The deleted objects in a scope, and a sentence for each part that was not read.
+fn read_trash(trash: &Trash, scope: &Scope, style: &Style) -> (Records, Vec<String>) {
+    let is_named = !scope.kinds.is_empty() && scope.kinds.iter().all(|it| !it.name.is_empty());
+    let is_bounded = is_named || !scope.uids.is_empty() || scope.from_s != 0;
+    let bytes_max = if is_bounded { u64::MAX } else { LISTED_TRASH_BYTES_MAX };
+    let is_wanted = |object: &Value| scope.contains(&Record::listed(object, 0));
+    trash.read(&window(scope), bytes_max, &is_wanted, style)
 }
 
 /// The part of the trash that has the objects of a scope. A Namespace is kept with its contents.

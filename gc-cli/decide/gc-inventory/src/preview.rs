@@ -76,6 +76,7 @@ impl Inventory {
             kinds,
             stages: HashMap::new(),
             to_do,
+            unchecked: HashSet::new(),
             protected: protected.iter().cloned().collect(),
             waiting: Vec::new(),
             unblocking: HashSet::new(),
@@ -108,6 +109,8 @@ struct Cascade<'a> {
     kinds: &'a Kinds,
     stages: HashMap<Uid, Stage>,
     to_do: VecDeque<Action>,
+    /// The objects that have an [`Action::Check`] in `to_do`. One with a thousand owners needs only one.
+    unchecked: HashSet<Uid>,
     protected: HashSet<Uid>,
     /// The objects in foreground deletion, owners first.
     waiting: Vec<Uid>,
@@ -214,7 +217,7 @@ impl<'a> Cascade<'a> {
             Propagation::Foreground => {
                 self.stages.insert(uid.clone(), Stage::Waiting);
                 self.waiting.push(uid.clone());
-                self.to_do.extend(node.dependents().map(|it| Action::Check(it.uid())));
+                self.check_dependents_later(node);
             }
         }
     }
@@ -226,13 +229,21 @@ impl<'a> Cascade<'a> {
                 self.release(dependent.uid());
             }
         }
-        self.to_do.extend(node.dependents().map(|it| Action::Check(it.uid())));
+        self.check_dependents_later(node);
         // An owner that was already in foreground deletion may be unblocked now. Let `finish_waiting` check it.
         let owners = node.owners().filter(|it| it.is_in_foreground_deletion());
         for owner in owners {
             if !self.stages.contains_key(&owner.uid()) {
                 self.stages.insert(owner.uid(), Stage::Waiting);
                 self.waiting.push(owner.uid());
+            }
+        }
+    }
+
+    fn check_dependents_later(&mut self, owner: Node<'a>) {
+        for dependent in owner.dependents() {
+            if self.unchecked.insert(dependent.uid()) {
+                self.to_do.push_back(Action::Check(dependent.uid()));
             }
         }
     }
@@ -244,6 +255,7 @@ impl<'a> Cascade<'a> {
     }
 
     fn check(&mut self, uid: &Uid) {
+        self.unchecked.remove(uid);
         let Some(node) = self.node(uid).filter(|_| !self.stages.contains_key(uid)) else { return };
         match self.verdict(node) {
             Verdict::Keep if !self.is_unknown(uid) => {}

@@ -135,14 +135,26 @@ impl Api {
         self.if_present(resource, name, self.reader.get_metadata(resource, namespace, name))
     }
 
-    /// Like [`Api::find`], but the object may have only its `metadata`.
-    pub fn find_partial(
+    /// Like [`Api::find`], but a Secret or a ConfigMap may have only its `metadata`.
+    pub fn find_without_data(
         &self,
         resource: &ApiResource,
         namespace: &str,
         name: &str,
     ) -> Read<'_, Option<Value>> {
-        self.if_present(resource, name, self.reader.get_partial(resource, namespace, name))
+        self.if_present(resource, name, self.get_without_data(resource, namespace, name).needed())
+    }
+
+    pub(crate) fn get_without_data(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+        name: &str,
+    ) -> Read<'_, Value> {
+        if !has_only_data(resource) {
+            return self.get(resource, namespace, name);
+        }
+        self.outcome(resource, self.reader.get_partial(resource, namespace, name))
     }
 
     fn if_present<T>(
@@ -267,4 +279,9 @@ impl Api {
     ) -> Read<'_, ()> {
         self.outcome(resource, self.reader.list_metadata(resource, query, &mut sink).map(drop))
     }
+}
+
+/// Secrets and ConfigMaps can be large, and have neither a spec nor a status.
+pub(crate) fn has_only_data(resource: &ApiResource) -> bool {
+    resource.group.is_empty() && ["secrets", "configmaps"].contains(&resource.resource.as_str())
 }

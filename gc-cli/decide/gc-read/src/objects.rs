@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use gc_api::{ApiResource, Error, ObjectExt, ObjectMeta, Target};
+use gc_api::{ApiResource, Error, ListQuery, ObjectExt, ObjectMeta, Target};
 use serde_json::Value;
 
 use crate::absence;
-use crate::api::Api;
+use crate::api::{Api, has_only_data};
 
 /// From this number of objects of one resource in one namespace, a list can be faster than a read of each.
 pub const LIST_FROM: usize = 20;
@@ -61,10 +61,21 @@ pub fn read_objects<T: Send>(
 
 /// For each of `targets`, returns the metadata, or `None` if the object does not exist.
 pub fn read_metadata(api: &Api, targets: &[Target]) -> Vec<Found<ObjectMeta>> {
-    let listed = list_groups(api, targets, |group| {
+    read_metadata_with(api, targets, |_| true)
+}
+
+/// Like [`read_metadata`], but an object that a list lacks gets a request of its own, unless `lists_all` is true for its
+/// resource.
+pub fn read_metadata_with(
+    api: &Api,
+    targets: &[Target],
+    lists_all: impl Fn(&ApiResource) -> bool,
+) -> Vec<Found<ObjectMeta>> {
+    let mut listed = list_groups(api, targets, |group| {
         let Some(census) = group.census(api)? else { return Ok(Listed::new()) };
         Ok(group.members().map(|(name, index)| (index, census.wanted.get(name).cloned())).collect())
     });
+    listed.retain(|index, found| !matches!(found, Ok(None)) || lists_all(&targets[*index].resource));
     read_rest(api, targets, listed, |_, Target { resource, namespace, name }| {
         api.get_metadata(resource, namespace, name).needed().map(Some)
     })
@@ -76,20 +87,20 @@ pub fn list_objects<T: Send>(
     targets: &[Target],
     convert: impl Fn(usize, Value) -> Option<T> + Sync,
 ) -> BTreeMap<usize, Found<T>> {
+    list_groups(api, targets, |group| group.list(api, false, &convert))
+}
+
+/// Like [`read_objects`], but a Secret or a ConfigMap may have only its `metadata`.
+pub fn read_without_data(api: &Api, targets: &[Target]) -> Vec<Found<Value>> {
+    read_rest(api, targets, list_without_data(api, targets), |_, Target { resource, namespace, name }| {
+        api.get_without_data(resource, namespace, name).needed().map(Some)
+    })
+}
+
+/// The part of [`read_without_data`] that takes lists. The result lacks the positions that need a request of their own.
+pub fn list_without_data(api: &Api, targets: &[Target]) -> BTreeMap<usize, Found<Value>> {
     list_groups(api, targets, |group| {
-        let Some(census) = group.census(api)? else { return Ok(Listed::new()) };
-        if !is_list_cheaper(census.wanted.len(), census.others) {
-            let absent = group.members().filter(|(name, _)| !census.wanted.contains_key(*name));
-            return Ok(absent.map(|(_, index)| (index, None)).collect());
-        }
-        let mut listed: Listed<T> = group.members().map(|(_, index)| (index, None)).collect();
-        let keep = |object: Value| {
-            for index in group.positions.get(object.name()).into_iter().flatten() {
-                listed.insert(*index, convert(*index, object.clone()));
-            }
-        };
-        api.list_each(group.resource, group.namespace, keep).needed()?;
-        Ok(listed)
+        group.list(api, has_only_data(group.resource), |_, object| Some(object))
     })
 }
 
@@ -157,6 +168,31 @@ impl Group<'_> {
     /// The name and the position of each target.
     fn members(&self) -> impl Iterator<Item = (&str, usize)> {
         self.positions.iter().flat_map(|(name, indexes)| indexes.iter().map(|index| (*name, *index)))
+    }
+
+    /// The result lacks the objects for which a request of their own costs less.
+    fn list<T>(
+        &self,
+        api: &Api,
+        is_metadata_enough: bool,
+        convert: impl Fn(usize, Value) -> Option<T>,
+    ) -> Result<Listed<T>, Error> {
+        let Some(census) = self.census(api)? else { return Ok(Listed::new()) };
+        // A Namespace has little more than its metadata.
+        let are_small = is_metadata_enough || self.resource.to_string() == "namespaces";
+        if census.wanted.is_empty() || !are_small && !is_list_cheaper(census.wanted.len(), census.others) {
+            let absent = self.members().filter(|(name, _)| !census.wanted.contains_key(*name));
+            return Ok(absent.map(|(_, index)| (index, None)).collect());
+        }
+        let mut listed: Listed<T> = self.members().map(|(_, index)| (index, None)).collect();
+        let query = ListQuery { namespace: self.namespace, is_metadata_enough, ..ListQuery::default() };
+        let keep = |object: Value| {
+            for index in self.positions.get(object.name()).into_iter().flatten() {
+                listed.insert(*index, convert(*index, object.clone()));
+            }
+        };
+        api.list_each(self.resource, query, keep).needed()?;
+        Ok(listed)
     }
 
     /// `None` if there are too many other objects.

@@ -6,7 +6,7 @@ use std::sync::{Arc, mpsc};
 use gc_api::{ApiResource, Target};
 use gc_fixtures::cluster::FakeCluster;
 use gc_fixtures::resource;
-use gc_read::{Fault, Gap, read_metadata, read_objects};
+use gc_read::{Fault, Gap, read_metadata, read_metadata_with, read_objects};
 use serde_json::{Value, json};
 
 fn widgets() -> ApiResource {
@@ -117,4 +117,14 @@ fn caller_says_which_gap_a_failure_is() {
         gaps(503)[..],
         [Gap::Unread(_, Fault::Outage(_)), Gap::Unlisted(..), Gap::Unadvised(..)]
     ));
+}
+
+#[test]
+fn x1_list_of_an_aggregated_api_proves_no_absence() {
+    for (lists_all, requests) in [(true, 1), (false, 1 + 19)] {
+        let (api, cluster) = FakeCluster::new(vec![widget("w3")]).serve(Vec::new());
+        let reads = read_metadata_with(&api, &targets(20), |_| lists_all);
+        assert_eq!(reads.iter().filter(|read| **read == Ok(None)).count(), 19);
+        assert_eq!(cluster.requests().len(), requests);
+    }
 }

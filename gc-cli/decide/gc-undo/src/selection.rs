@@ -77,7 +77,7 @@ impl Selection {
     }
 
     /// Where the selected objects can be.
-    pub(crate) fn scope(&self) -> Scope {
+    pub fn scope(&self) -> Scope {
         let mut scope = Scope::of_namespace(&self.namespace);
         scope.kinds = match self.release {
             Some(_) => vec![Wanted::core("Secret", true), Wanted::core("ConfigMap", true)],

@@ -19,7 +19,13 @@ const WATCHES_MAX: usize = 20;
 /// Passes each object whose removal the watch cache has to `sink`, as it is to be restored, the oldest first. This needs
 /// no [`Past`], whose search takes many round trips, and it can miss any deletion.
 pub fn replay_deletions(reader: &dyn Reader, place: Place<'_>, sink: &mut dyn FnMut(Value)) {
-    let watch = Watch { reader, resource: place.resource, query: place.query(None, false), tries: &|| 1 };
+    let watch = Watch {
+        reader,
+        resource: place.resource,
+        query: place.query(None, false),
+        tries: &|| 1,
+        quiet: None,
+    };
     watch.replay_once(&mut |kind, object| {
         let mut record = Record::listed(&object, version_of(&object));
         record.set_object(&object);

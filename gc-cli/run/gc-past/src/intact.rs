@@ -17,7 +17,13 @@ use crate::watch::Watch;
 pub fn last_intact(reader: &dyn Reader, place: Place<'_>, from: u64, uids: BTreeSet<String>) -> Vec<Value> {
     let intact = RefCell::new(uids);
     let mut versions = BTreeMap::new();
-    let watch = Watch { reader, resource: place.resource, query: place.query(None, false), tries: &|| 1 };
+    let watch = Watch {
+        reader,
+        resource: place.resource,
+        query: place.query(None, false),
+        tries: &|| 1,
+        quiet: None,
+    };
     watch.replay_until(from, &|| intact.borrow().is_empty(), &mut |kind, object| {
         if kind == "DELETED" || is_being_deleted(&object) {
             intact.borrow_mut().remove(object.uid());

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
+use std::thread;
 
 use gc_api::{MetaRef, ObjectExt};
-use gc_threads::lock;
+use gc_threads::{Task, lock};
 use gc_undo::search::samples;
 use gc_undo::{Findings, Gap, Record, Records, Replay, is_being_deleted};
 use serde_json::Value;
@@ -47,7 +48,11 @@ struct Watched {
 impl Past {
     /// The whole objects in `places` that are terminating, or that were deleted within the server's memory.
     pub fn scan(&self, places: Vec<Place<'_>>) -> Findings {
-        self.search(places).found
+        thread::scope(|threads| {
+            // The search needs it only after its watches.
+            Task::start(threads, "oldest", || self.oldest());
+            self.search(places).found
+        })
     }
 
     /// Like [`Past::scan`], but also says where the result rests on samples.
@@ -97,6 +102,8 @@ impl Past {
         if let Some(earlier) = lock(&self.replayed_definitions).as_ref().filter(is_current) {
             return earlier.clone();
         }
+        // If the one object exists, no event can follow its last write, so the watch need not wait for its timeout.
+        let now = if !place.name.is_empty() && count == 1 && written > 0 { written } else { now };
         let span = Span { from: census.watch_start(), oldest: &|| self.oldest(), written, now };
         let mut replay = Replay::default();
         let mut is_silent = true;

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
 
 use gc_api::{ApiResource, Derived, Error, ListQuery, MetaRef, ObjectExt, is_built_in};
 use gc_read::Reader;
-use gc_threads::{for_each_in_parallel, lock};
+use gc_threads::{Instant, for_each_in_parallel, lock};
 use gc_undo::search::{first_version_in_rounds, samples};
-use gc_undo::{Clock, Findings, Gap, Record};
+use gc_undo::{Clock, Findings, Gap, Record, version_of};
 use serde_json::Value;
 
 use crate::watch::{Replayed, Span, Watch};
@@ -25,6 +26,8 @@ const LEASE_SAMPLES: u32 = 60;
 const CONNECTIONS: usize = 8;
 /// This many versions are probed at once in the search for the oldest.
 const PROBES: u64 = 4;
+/// The shortest silence after which a watch in a hurry ends.
+const QUIET_MIN: Duration = Duration::from_millis(150);
 /// A list of one name is cheap. No object needs to have it.
 const PROBE_NAME: &str = "kubectl-gc-probe";
 
@@ -92,6 +95,10 @@ pub struct Past {
     pub(crate) newest: u64,
     /// Whether watches were seen to reach API servers whose caches begin at different versions.
     has_several_caches: OnceLock<bool>,
+    /// How long the first request has taken.
+    round_trip: Duration,
+    /// See [`Watch::quiet`].
+    quiet: Option<Duration>,
     pub(crate) has_read_clock: AtomicBool,
     pub(crate) skips_contents: AtomicBool,
     /// The paths of the places that had no object just before a deletion.
@@ -149,6 +156,7 @@ impl Past {
         home: &str,
         progress: impl Fn(usize, usize) + Send + Sync + 'static,
     ) -> Result<Past, Error> {
+        let started = Instant::now();
         let (newest, probe) = current_version(&*reader, &resources, home)?;
         let probed = probe.resource.clone();
         Ok(Past {
@@ -158,6 +166,8 @@ impl Past {
             probed,
             newest,
             has_several_caches: OnceLock::new(),
+            round_trip: started.elapsed(),
+            quiet: None,
             has_read_clock: AtomicBool::new(false),
             skips_contents: AtomicBool::new(false),
             empty: Mutex::default(),
@@ -204,9 +214,12 @@ impl Past {
         }
     }
 
-    /// Saves the requests that find out at which times objects were deleted.
-    pub fn skip_clock(&self) {
-        self.has_read_clock.store(true, Ordering::Relaxed);
+    /// For shell completion, which needs a fast answer more than a complete one. A watch ends as soon as it is quiet, and
+    /// only one API server's cache is asked.
+    #[must_use]
+    pub fn in_a_hurry(self) -> Past {
+        let quiet = Some((2 * self.round_trip).max(QUIET_MIN));
+        Past { quiet, has_several_caches: OnceLock::from(false), ..self }
     }
 
     /// For a caller that only lists deletions. A search of all kinds then has only the metadata of most objects, so its
@@ -237,14 +250,18 @@ impl Past {
         let place = Place::new(leases, "kube-system");
         let clock = Mutex::new(Clock::default());
         let mark = |lease: Value| lock(&clock).mark_lease(&lease);
-        let listed = self.list(place, None, false, &mut &mark);
+        let mut last_renewal = 0;
+        let listed = self.list(place, None, false, &mut |lease| {
+            last_renewal = last_renewal.max(version_of(&lease));
+            mark(lease);
+        });
         let later =
             current_version(&*self.reader, &self.resources, &self.home).map_or(0, |(version, _)| version);
         // The versions of another storage say nothing about this one.
         if !listed.is_ok_and(|version| (self.newest..=later).contains(&version)) {
             return Clock::default();
         }
-        let span = Span { from: 1, oldest: &|| self.oldest(), written: 0, now: later };
+        let span = Span { from: 1, oldest: &|| self.oldest(), written: 0, now: last_renewal };
         let mut is_silent = true;
         let watched = self.replay(place, span, &mut |_, lease| {
             is_silent = false;
@@ -272,6 +289,7 @@ impl Past {
             resource: place.resource,
             query: place.query(None, place.skips_contents),
             tries: &tries,
+            quiet: self.quiet,
         }
         .replay(span, sink)
     }
@@ -282,8 +300,13 @@ impl Past {
         let versions = Mutex::new(BTreeSet::new());
         in_parallel(Vec::from_iter(0..CONNECTIONS), CONNECTIONS, |_| {
             let query = place.query(None, false);
-            let watch =
-                Watch { reader: &*self.reader, resource: place.resource, query, tries: &|| CONNECTIONS };
+            let watch = Watch {
+                reader: &*self.reader,
+                resource: place.resource,
+                query,
+                tries: &|| CONNECTIONS,
+                quiet: None,
+            };
             let oldest = watch.oldest_cached();
             lock(&versions).insert(oldest);
         });

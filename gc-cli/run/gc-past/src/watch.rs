@@ -31,6 +31,8 @@ pub(crate) struct Watch<'a> {
     /// Through how many connections a refused version is tried. Each API server has a cache of its own.
     /// It is called only after a refusal, because finding the number takes requests.
     pub(crate) tries: &'a dyn Fn() -> usize,
+    /// If this is set, a watch counts as complete after so much silence, although the server may only be slow.
+    pub(crate) quiet: Option<Duration>,
 }
 
 /// The versions that a replay is about.
@@ -42,7 +44,7 @@ pub(crate) struct Span<'a> {
     pub(crate) oldest: &'a dyn Fn() -> u64,
     /// A version at which a list has shown a write. A watch that begins earlier has to get this far.
     pub(crate) written: u64,
-    /// The present version.
+    /// The version after which no event is needed. This is usually the present one.
     pub(crate) now: u64,
 }
 
@@ -171,8 +173,9 @@ impl Watch<'_> {
         timeout_s: u32,
         sink: &mut dyn FnMut(&str, Value),
     ) -> Result<End, Error> {
+        let silence_max = self.quiet.unwrap_or(RESPONSE_TIMEOUT);
         let query = ListQuery { version: Some(*seen), ..self.query };
-        let mut events = match self.reader.watch(self.resource, query, timeout_s.into(), RESPONSE_TIMEOUT) {
+        let mut events = match self.reader.watch(self.resource, query, timeout_s.into(), silence_max) {
             Ok(events) => events,
             Err(error) => return refusal(error),
         };
@@ -188,6 +191,7 @@ impl Watch<'_> {
                     }
                     return refusal(error);
                 }
+                Some(Err(_)) if self.quiet.is_some() => return Ok(End::Complete),
                 Some(Err(error)) => return Err(error),
             };
             *seen = version_of(&object).max(*seen);

@@ -13,13 +13,13 @@ pub fn failed(error: &Error) -> Answer {
     }
 }
 
-/// Reads a full object.
+/// Reads a full object. gc-why needs only the metadata of a Secret or a ConfigMap.
 ///
 /// # Errors
 ///
 /// If the request fails, and the failure does not prove that the object is absent.
 pub fn get(api: &Api, resource: &ApiResource, namespace: &str, name: &str) -> Result<Answer, Error> {
-    Ok(match api.find(resource, namespace, name).needed()? {
+    Ok(match api.find_without_data(resource, namespace, name).needed()? {
         Some(object) => Answer::Objects(vec![typed(resource, object)]),
         None => Answer::Absent,
     })

@@ -25,7 +25,7 @@ use self::print::print;
 use crate::args::{Format, Objects};
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
-use crate::cluster::{Cluster, ClusterView, map_in_parallel};
+use crate::cluster::{Cluster, ClusterView, both, map_in_parallel};
 use crate::diagnosis::{diagnose_with_backlog, new_facts};
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
@@ -111,16 +111,19 @@ pub(crate) fn why(
     // The history cannot show the predecessor of a terminating object, which would itself be the newest there.
     let living = recent.iter().filter(|object| !object.meta.being_deleted).map(|object| &object.target);
     let searched = if reads_past { Vec::from_iter(missing_targets.chain(living)) } else { Vec::new() };
-    let mut past = Past::read(cluster, connection, flags.daemon.as_deref(), &searched, out.style);
+    let ask_journal = || {
+        map_in_parallel(selected.iter().collect(), |object| {
+            let asks_journal = cluster.daemon.is_some() || has_journal && is_recent(cluster, object);
+            asks_journal
+                .then(|| journal::earlier_deletion(cluster, connection, &object.target, &object.meta.uid))
+                .flatten()
+        })
+    };
+    let (earlier, mut past) =
+        both(ask_journal, || Past::read(cluster, connection, flags.daemon.as_deref(), &searched, out.style));
     if let Some(past) = past.as_mut().filter(|_| has_journal) {
         add_journal(cluster, connection, past, &searched, out);
     }
-    let earlier = map_in_parallel(selected.iter().collect(), |object| {
-        let asks_journal = cluster.daemon.is_some() || has_journal && is_recent(cluster, object);
-        asks_journal
-            .then(|| journal::earlier_deletion(cluster, connection, &object.target, &object.meta.uid))
-            .flatten()
-    });
     let predecessors = Predecessors { past: past.as_ref(), entries: &earlier };
     match only {
         Some(object) => {

@@ -2,6 +2,7 @@
 //! command of kubectl. "Far" is a link with a round trip of 60 ms and 50 Mbit/s.
 
 mod applications;
+mod many;
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -93,7 +94,11 @@ fn without_collector(binaries: Binaries, cli: &Path, dir: &RunDir) -> Result<()>
     for count in [100, 1_000] {
         bench.stuck_objects(count)?;
         bench.chain(count)?;
+        bench.waiting_chain(count)?;
+        bench.shared_dependent(count)?;
     }
+    bench.large_dependents()?;
+    bench.stuck_namespaces()?;
     bench.neighbors(0..50)?;
     bench.neighbors(50..500)?;
     bench.definitions()

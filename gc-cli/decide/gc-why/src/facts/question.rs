@@ -1,6 +1,6 @@
 //! What a diagnosis can ask about a cluster, and the answers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gc_api::ObjectId;
 use serde::{Deserialize, Serialize};
@@ -138,8 +138,10 @@ impl Group {
     /// Like `holds`, for any of the objects.
     pub(crate) fn chain_of(&self, uid: &str) -> Vec<ObjectId> {
         let mut chain: Vec<ObjectId> = Vec::new();
+        let mut known = BTreeSet::new();
         let mut next = self.waiting_owners.get(uid);
-        while let Some(owner) = next.filter(|owner| owner.uid != uid && !chain.contains(owner)) {
+        while let Some(owner) = next.filter(|owner| owner.uid != uid && !known.contains(owner)) {
+            known.insert(owner);
             chain.push(owner.clone());
             next = self.waiting_owners.get(&owner.uid);
         }
@@ -147,7 +149,8 @@ impl Group {
         let mut below = self.objects.first();
         for above in &self.holds {
             let is_owner = below.and_then(|it| self.waiting_owners.get(&it.uid)) == Some(above);
-            if !is_owner && !chain.contains(above) {
+            if !is_owner && !known.contains(above) {
+                known.insert(above);
                 chain.push(above.clone());
             }
             below = Some(above);

@@ -1,5 +1,7 @@
 //! Objects that should have been deleted with their owner, namespace or definition, but are not terminating.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use gc_api::json::Json;
 use gc_api::{FOREGROUND_FINALIZER, NAMESPACE_FINALIZER, ObjectExt, ObjectId};
 use serde_json::Value;
@@ -65,26 +67,31 @@ pub(crate) fn next_obstacle(End { facts, sample, .. }: &End<'_>) -> Option<Findi
 /// Dependents that are younger than the foreground deletion of their owner, anywhere in the chain.
 pub(super) fn recreated(End { facts, group, sample, .. }: &End<'_>) -> Vec<Finding> {
     let mut chains: Vec<ObjectId> = group.holds.clone();
+    let mut known: BTreeSet<ObjectId> = chains.iter().cloned().collect();
     for above in sample.iter().flat_map(|object| group.chain_of(object.uid())) {
-        if !chains.contains(&above) {
+        if known.insert(above.clone()) {
             chains.push(above);
         }
     }
     let above: Vec<&Value> = chains.iter().flat_map(|id| facts.read(id)).collect();
-    let objects = [&sample[..], &above].concat();
+    let mut dependents: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+    for object in sample.iter().chain(&above) {
+        for uid in BTreeSet::from_iter(object.owners().iter().map(|owner| owner.text("uid"))) {
+            dependents.entry(uid).or_default().push(object);
+        }
+    }
     let owners = above.iter().filter(|it| it.has_finalizer(FOREGROUND_FINALIZER));
-    owners.filter_map(|owner| younger(facts, owner, &objects)).collect()
+    owners.filter_map(|owner| younger(facts, owner, dependents.get(owner.uid())?)).collect()
 }
 
-fn younger(facts: &Facts, owner: &Value, objects: &[&Value]) -> Option<Finding> {
+fn younger(facts: &Facts, owner: &Value, dependents: &[&Value]) -> Option<Finding> {
     let deleted_s = owner.deleted_s()?;
     let is_younger = |it: &&Value| {
         // A controller that has not seen the deletion yet can create one last dependent.
         let margin_s = if it.is_terminating() { REACTION_S } else { 0 };
-        let is_dependent = it.owners().iter().any(|it| it["uid"] == owner.uid());
-        is_dependent && it.created_s().is_some_and(|it| deleted_s.saturating_add(margin_s) < it)
+        it.created_s().is_some_and(|it| deleted_s.saturating_add(margin_s) < it)
     };
-    let younger: Vec<&Value> = objects.iter().copied().filter(is_younger).collect();
+    let younger: Vec<&Value> = dependents.iter().copied().filter(is_younger).collect();
     let creator = younger.first()?.managers().iter().map(|it| it.text("manager")).find(|it| !is_tool(it));
     let cause = if younger.iter().any(|it| it.is_terminating()) { Cause::Recreated } else { Cause::Late };
     let mut finding = Finding::new(cause(ObjectId::of(owner)), ids(&younger));
