@@ -222,8 +222,7 @@ fn x1_why_samples_only_updates_without_admission() {
 
     for (resources, expected) in [("configmaps", 100), ("*", 100), ("pods", 10)] {
         let rules = json!([{"apiGroups": [""], "operations": ["UPDATE"], "resources": [resources]}]);
-        let configuration =
-            json!({"metadata": {"name": "guard"}, "webhooks": [{"name": "a.io", "rules": rules}]});
+        let configuration = json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "metadata": {"name": "guard"}, "webhooks": [{"name": "a.io", "rules": rules}]});
         let line = format!(
             "post /apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations {configuration}"
         );
