@@ -220,7 +220,7 @@ fn x1_why_samples_only_updates_without_admission() {
     let (output, count) = dry_runs("");
     assert!(count == 10 && output.contains("for 99 more"), "{count}\n{output}");
 
-    for (resources, expected) in [("configmaps", 100), ("*", 100), ("pods", 10)] {
+    for (resources, expected) in [("configmaps", 100), ("configmaps/*", 100), ("*", 100), ("pods", 10)] {
         let rules = json!([{"apiGroups": [""], "operations": ["UPDATE"], "resources": [resources]}]);
         let configuration = json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "metadata": {"name": "guard"}, "webhooks": [{"name": "a.io", "rules": rules}]});
         let line = format!(
@@ -230,6 +230,24 @@ fn x1_why_samples_only_updates_without_admission() {
     }
     assert_eq!(dry_runs("forbidden validatingwebhookconfigurations").1, 100);
     assert_eq!(dry_runs("invalid configmaps it is broken").1, 100);
+}
+
+/// A validation rule of the CRD can refuse any one of them.
+#[test]
+fn x1_why_tries_the_update_of_each_custom_resource() {
+    let front =
+        start_many("define Thing things.example.com", 100, "things/t{} @shop finalizers=[x.io/y] deleting");
+    run(&front, "why things --all");
+    assert_eq!(front.with(|server| server.requests().filter(|it| it.method == Method::Patch).count()), 100);
+}
+
+#[test]
+fn undo_in_all_namespaces_reads_past_the_last_write_of_a_namesake() {
+    let (front, _) = start("cm/twin @shop\ncm/twin @other");
+    front.with(|server| apply(server, Timestamp::now(), "delete cm/twin @other"));
+    let directory = tempfile::tempdir().unwrap();
+    let output = run(&front, &format!("undo cm/twin -A --yes --save={}", directory.path().display())).0;
+    assert!(front.with(|server| server.object("configmaps", "other", "twin").is_some()), "{output}");
 }
 
 #[test]

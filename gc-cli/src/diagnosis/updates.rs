@@ -1,7 +1,8 @@
-//! Saves most dry runs for many objects of one resource, if no admission rule can treat them differently.
+//! Saves most dry runs for many objects of one built-in resource, if no admission rule can treat them differently.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gc_api::is_built_in;
 use gc_api::json::Json;
 use gc_why::{Answer, Question};
 use serde_json::Value;
@@ -32,7 +33,11 @@ pub(super) fn updates_from_samples(
             groups.entry((resource, namespace)).or_default().push(question);
         }
     }
-    groups.retain(|_, questions| questions.len() >= SAMPLED_FROM);
+    // The schema of a CRD can refuse single objects, so each custom resource gets its own dry run.
+    groups.retain(|(resource, _), questions| {
+        let group = resource.split_once('.').map_or("", |(_, group)| group);
+        questions.len() >= SAMPLED_FROM && is_built_in(group)
+    });
     let mut answers = BTreeMap::new();
     if groups.is_empty() {
         return answers;
@@ -73,6 +78,8 @@ fn admission_rules(cluster: &Cluster) -> Option<Vec<Value>> {
 /// The API group is ignored, because a rule can also match the same resource in another group.
 fn may_match_update(rule: &Value, resource: &str) -> bool {
     let plural = resource.split('.').next().unwrap_or_default();
+    // A rule for `configmaps/*` covers the ConfigMaps themselves, too.
+    let names = rule.items("resources").iter().filter_map(Value::as_str);
     rule.items("operations").iter().any(|operation| operation == "UPDATE" || operation == "*")
-        && rule.items("resources").iter().any(|name| name == plural || name == "*" || name == "*/*")
+        && names.map(|name| name.trim_end_matches("/*")).any(|name| name == plural || name == "*")
 }

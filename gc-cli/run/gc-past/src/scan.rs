@@ -103,7 +103,10 @@ impl Past {
             return earlier.clone();
         }
         // If the one object exists, no event can follow its last write, so the watch need not wait for its timeout.
-        let now = if !place.name.is_empty() && count == 1 && written > 0 { written } else { now };
+        // In a search of all namespaces, a name can stand for several objects.
+        let is_one_object =
+            !place.name.is_empty() && !(place.resource.namespaced && place.namespace.is_empty());
+        let now = if is_one_object && count == 1 && written > 0 { written } else { now };
         let span = Span { from: census.watch_start(), oldest: &|| self.oldest(), written, now };
         let mut replay = Replay::default();
         let mut is_silent = true;

@@ -64,7 +64,7 @@ struct Session<'a, 'd> {
     /// Whether a person answers the questions. If not, only what the arguments select is changed.
     can_ask: bool,
     offers: RetainOffers<'a>,
-    /// The PVs that were in the trash at the start.
+    /// The PVs that were in the trash at the start. The trash of gc-daemon keeps the disk of a deleted PVC for a while.
     kept_volumes: Vec<Value>,
     files: Files,
 }
@@ -72,7 +72,8 @@ struct Session<'a, 'd> {
 impl Session<'_, '_> {
     /// The numbers are those of the example in the README of gc-undo.
     fn take_back(mut self, cluster: &mut ClusterView, out: &mut Report<'_>) -> Result<bool, Failure> {
-        // 1. Retain the disks that are in danger now. A provisioner can destroy one before any search has ended.
+        // 1. Retain each PV whose PVC is deleted or terminating, and whose reclaim policy is Delete. A provisioner can
+        // destroy its disk before any search has ended.
         let (storage, kept_volumes) = storage::read_first(cluster, &self.undo.history().selection);
         self.kept_volumes = kept_volumes;
         let endangered = self.undo.to_retain_before_search(storage, self.can_ask);
@@ -114,7 +115,7 @@ impl Session<'_, '_> {
                 break;
             }
         }
-        // The search for neighbors can have removed objects that belong to those.
+        // Step 6 can have found that an object belongs to a declined neighbor. It is then no longer in this file.
         self.save(cluster, out)?;
 
         // 7. Save what else a restore needs: deleted PVs whose disks may have survived, the VolumeSnapshotContents that
@@ -139,6 +140,7 @@ impl Session<'_, '_> {
         out: &mut Report<'_>,
     ) -> Result<(), Failure> {
         let listed = self.undo.read_listed(&sources.with(cluster, out.style));
+        // The early file has only the first match, which `listed` has too. It must not pass for the user's choice.
         self.files.discard_early();
         let saved = ListedFiles::save(cluster, listed, self.flags.settings.save.as_deref());
 
@@ -155,7 +157,7 @@ impl Session<'_, '_> {
     }
 
     /// Sets the policy Retain on these PVs and VolumeSnapshotContents. It asks first, unless the user has given `--yes`,
-    /// and the command goes on after a "no".
+    /// and the command goes on after a "no". Without a terminal and without `--yes`, it changes nothing.
     fn retain(
         &mut self,
         cluster: &mut ClusterView,

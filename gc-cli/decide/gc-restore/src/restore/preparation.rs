@@ -46,6 +46,8 @@ pub struct Prepared {
 
 /// Prepares the restore of the saved `objects`. The custom resources at the paths `unused` are known to be empty.
 ///
+/// A step that makes the restore depend on further live objects ends with `read_all`, which reads those that are new.
+///
 /// # Errors
 ///
 /// If a list fails on which a safeguard for disks depends. Any other failed read becomes a part of the plan, or a gap.
@@ -116,6 +118,7 @@ pub fn prepare(
     restore.read_all(api);
 
     // 8. If the user may not read a PV, the pods that still run protect its disk until an administrator has retained it.
+    // A saved pod does not count, because it is a part of the same deletion and is about to stop.
     for (claim, pods) in reads::pods_of_terminating(api, restore.claims_with_hidden_volumes()) {
         if pods.iter().any(|pod| !restore.is_saved(&pod.reference())) {
             restore.leave_to_administrator(&claim);
