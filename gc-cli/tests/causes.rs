@@ -439,7 +439,8 @@ fn x1_foreground_deletion_that_nobody_finishes() {
         > Finalizer foregroundDeletion on deployment.apps/web
         >   Controller   the garbage collector, which may or may not run: node-1 holds the Lease kube-system/kube-controller-manager, but that shows only that the process lives, not that this controller works
         >   Reason       it has no dependents, so the garbage collector only has to remove the finalizer
-        >   Fix          if it stays, check that a garbage collector runs: kube-controller-manager or gc-daemon
+        >   Fix          if it stays, and you run the control plane, look for -garbage-collector-controller in --controllers; if it is there, start gc-daemon or remove that entry:
+        >                  kubectl describe pods -n kube-system -l component=kube-controller-manager --kubeconfig=KUBECONFIG
         >                if the controller has overlooked the deletion, a change makes it look again:
         >                  kubectl annotate --overwrite deployment.apps/web -n shop kubectl-gc/wake=1008 --kubeconfig=KUBECONFIG
         >                or let the object go before any dependents:

@@ -171,6 +171,16 @@ fn x8_failed_port_forward_names_its_cause() {
     says("you need the permissions to get and to create pods/portforward");
 }
 
+/// The container runtime accepts the port-forward before it dials the pod.
+#[test]
+fn x8_ui_does_without_a_pod_in_a_crash_loop() {
+    let (front, _) = start("daemon a node-0");
+    front.forward_ports_to(gc_fixtures::ports::free_address().unwrap());
+    let mut plugin = Plugin::new(&front);
+    let url = plugin.start_ui();
+    assert!(get(&url, "/ui/status").contains(r#""isDryRun": true"#));
+}
+
 #[test]
 fn x1c_daemon_gives_the_same_answers_without_lists() {
     let others: String = (0..9).map(|n| format!("cm/c{n} @shop\n")).collect();

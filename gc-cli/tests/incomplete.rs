@@ -39,7 +39,7 @@ fn x3_every_failed_read_is_reported() {
     let world = "deploy/web @shop
         rs/web @shop owners=[deploy/web]
         cm/orphan @shop owners=[cm/gone]
-        cm/held @shop finalizers=[example.com/hold, finalizer.acme.cert-manager.io] deleting
+        cm/held @shop finalizers=[finalizer.keda.sh, finalizer.acme.cert-manager.io] deleting
         pvc/data @shop
         volume pv/disk shop/data
         delete pv/disk

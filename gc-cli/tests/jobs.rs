@@ -57,9 +57,9 @@ fn x2_lint_finds_wrong_references() {
         node/c owners=[cm/owner]
         $ lint
         > CODE    OBJECT                PROBLEM
-        > GC101   configmap/a -n shop   owner configmap/gone: does not exist
-        > GC102   configmap/b -n shop   owner configmap/elsewhere: it is in the namespace other
-        > GC104   node/c                owner configmap/owner: no object can have this name and namespace
+        > GC101   configmap/a -n shop   owner configmap/gone: gone
+        > GC102   configmap/b -n shop   owner configmap/elsewhere: invalid: it is in the namespace other
+        > GC104   node/c                owner configmap/owner: invalid: a cluster-scoped object cannot have an owner in a namespace
         > exit status 2
     "#]]);
 }
@@ -85,8 +85,8 @@ metadata:
     let output = run(&front, &format!("lint {}", file.display())).0;
     expect![[r#"
         CODE    OBJECT                       PROBLEM                                                                FILE
-        GC101   configmap/settings -n shop   owner deployment.apps/web: does not exist                              web.yaml
-        GC103   configmap/settings -n shop   owner thing.example.com/web: its kind is not served                    web.yaml
+        GC101   configmap/settings -n shop   owner deployment.apps/web: gone; another object has its name now       web.yaml
+        GC103   configmap/settings -n shop   owner thing.example.com/web: unknown: its kind is not served           web.yaml
         GC107   configmap/settings -n shop   owner thing.example.com/web: another owner is already the controller   web.yaml
         exit status 2
     "#]]
@@ -182,9 +182,9 @@ fn x2_lint_checks_manifests_with_the_same_name() {
     let (front, _) = start("ns/shop\nforbidden configmaps/unreadable");
     let output = run(&front, &format!("lint {}", file.display())).0;
     expect![[r#"
-        CODE    OBJECT                 PROBLEM                                FILE
-        GC101   configmap/a- -n shop   owner configmap/gone: does not exist   all.json
-        GC101   configmap/a- -n shop   owner configmap/gone: does not exist   all.json
+        CODE    OBJECT                 PROBLEM                      FILE
+        GC101   configmap/a- -n shop   owner configmap/gone: gone   all.json
+        GC101   configmap/a- -n shop   owner configmap/gone: gone   all.json
 
         Not included, because you may not list them: configmaps
         exit status 2

@@ -56,9 +56,9 @@ fn x2_orphans_lists_unresolvable_references() {
         cm/b @shop owners=[cm/gone, cm/owner]
         cm/c @shop owners=[cm/elsewhere]
         $ orphans
-        > OWNER                         PROBLEM                        DEPENDENTS
-        > configmap/elsewhere -n shop   it is in the namespace other   configmap/c -n shop
-        > configmap/gone -n shop        does not exist                 configmap/a -n shop, configmap/b -n shop
+        > OWNER                         PROBLEM                                 DEPENDENTS
+        > configmap/elsewhere -n shop   invalid: it is in the namespace other   configmap/c -n shop
+        > configmap/gone -n shop        gone                                    configmap/a -n shop, configmap/b -n shop
         > exit status 2
     "#]]);
 }
@@ -69,8 +69,8 @@ fn x2_orphans_lists_dependents_of_foreground_deletions() {
         deploy/web @shop finalizers=[foreground] deleting
         rs/web-1 @shop owners=[deploy/web*!]
         $ orphans
-        > OWNER                         PROBLEM                                 DEPENDENTS
-        > deployment.apps/web -n shop   is being deleted, with its dependents   replicaset.apps/web-1 -n shop
+        > OWNER                         PROBLEM                                   DEPENDENTS
+        > deployment.apps/web -n shop   being deleted; waits for its dependents   replicaset.apps/web-1 -n shop
         > exit status 2
     "#]]);
 }
@@ -251,8 +251,8 @@ fn x2_orphans_with_a_forged_uid() {
         forbidden widgets
         forbidden widgets/w
         $ orphans
-        > OWNER                    PROBLEM          DEPENDENTS
-        > configmap/nope -n shop   does not exist   configmap/b -n shop
+        > OWNER                    PROBLEM   DEPENDENTS
+        > configmap/nope -n shop   gone      configmap/b -n shop
         >
         > Not included, because you may not list them: widgets.example.com
         > exit status 2

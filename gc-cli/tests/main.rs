@@ -40,6 +40,7 @@ mod saving;
 mod screens;
 mod scripts;
 mod selection;
+mod shared_knowledge;
 mod speed;
 mod storage;
 mod syncs;

@@ -370,8 +370,8 @@ fn x2_standard_input_and_kustomize() {
         > configmap/a
         > exit status: 0
         lint -
-        > CODE    OBJECT                PROBLEM                                FILE
-        > GC101   configmap/a -n shop   owner configmap/gone: does not exist   -
+        > CODE    OBJECT                PROBLEM                      FILE
+        > GC101   configmap/a -n shop   owner configmap/gone: gone   -
         > exit status: 2
         lint - -f -
         > error: the standard input (-) can be read only once

@@ -102,7 +102,7 @@ fn x4_json_output_of_lists() {
         >         {"apiVersion":"v1","kind":"ConfigMap","name":"child","namespace":"shop","uid":"6f9b6dae-6f4c-47a8-aac2-ce17a5794a3b"}
         >       ],
         >       "owner": "configmap/gone -n shop",
-        >       "problem": "does not exist"
+        >       "problem": "gone"
         >     },
         >     {
         >       "dependents": [
@@ -110,7 +110,7 @@ fn x4_json_output_of_lists() {
         >         {"apiVersion":"apps/v1","kind":"ReplicaSet","name":"web-1","namespace":"shop","uid":"7476cf8a-4baa-4dc0-87b3-41d690d7a28a"}
         >       ],
         >       "owner": "deployment.apps/web -n shop",
-        >       "problem": "is being deleted, with its dependents"
+        >       "problem": "being deleted; waits for its dependents"
         >     }
         >   ]
         > }

@@ -177,7 +177,7 @@ fn x1_why_tree_and_lint_take_several_objects() {
         > exit status 0
         $ lint cm/c -n other
         > CODE    OBJECT                 PROBLEM
-        > GC101   configmap/c -n other   owner configmap/gone: does not exist
+        > GC101   configmap/c -n other   owner configmap/gone: gone
         > exit status 2
     "#]]);
 }

@@ -349,7 +349,7 @@ fn x1_lease_expiry_uses_the_server_clock() {
     let date = ten_minutes_ago.strftime("%a, %d %b %Y %H:%M:%S GMT").to_string();
     front.with(|server| server.faults.push(FaultRule::new("", Effect::Date(date))));
     let output = run(&front, "why deploy/web").0;
-    assert!(output.contains("which runs: node-1 holds the Lease"), "{output}");
+    assert!(output.contains("node-1 holds the Lease"), "{output}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use gc_api::{ServedBy, Target, is_built_in, policy_of_finalizers};
 use gc_client::{ApiResource, Error, ListQuery, ObjectMeta, OwnerReference};
 use gc_core::{Class, Facts, Verdict, verdict};
 use gc_read::{LIST_FROM, read_metadata_with};
-use gc_why_client::{OwnerState, classify_owner};
+use gc_why_client::{OwnerState, classify_owner, describe_owner_elsewhere};
 
 use super::{Cluster, map_in_parallel};
 
@@ -161,12 +161,12 @@ impl Relatives {
     ) -> String {
         for list in self.elsewhere.get(&resource.path("", "")).into_iter().flatten() {
             match list.as_ref().map(|homes| homes.get(&reference.uid)) {
-                Ok(Some(namespace)) => return format!("invalid: it is in the namespace {namespace}"),
+                Ok(Some(namespace)) => return describe_owner_elsewhere(namespace),
                 Ok(None) => {}
                 Err(error) => cluster.gaps.add_unread(resource, error),
             }
         }
-        "gone".into()
+        OwnerState::Absent(resource).to_string()
     }
 }
 

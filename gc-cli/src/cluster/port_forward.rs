@@ -104,13 +104,14 @@ impl PortForward {
         PortForward::to(cluster, &pod)
     }
 
-    /// Tries one connection, so that the caller can do without gc-daemon if that fails.
+    /// Sends one request, so that the caller can do without gc-daemon if that fails. A connection would prove nothing,
+    /// because the container runtime accepts it before it dials the pod.
     pub(crate) fn to(
         cluster: &Cluster,
         DaemonPod { namespace, name }: &DaemonPod,
     ) -> Result<PortForward, ForwardError> {
         let port = PodPort::new(&cluster.requests, namespace, name, PORT);
-        port.connect().map_err(|error| ForwardError::Forward { pod: name.clone(), error })?;
+        port.get("/livez").map_err(|error| ForwardError::Forward { pod: name.clone(), error })?;
         Ok(PortForward { pod: format!("pod/{name}"), port })
     }
 }

@@ -278,7 +278,8 @@ impl ClusterView {
         for ((Target { resource, .. }, owner), read) in targets.iter().zip(owners).zip(reads) {
             match self.outcome(resource, read).listed() {
                 Some(Some(meta)) if Uid::new(&meta.uid) == owner.uid => self.observe(resource, &meta),
-                Some(_) => self.inventory.record_absent(owner),
+                Some(Some(_)) => self.inventory.record_replaced(owner),
+                Some(None) => self.inventory.record_absent(owner),
                 None => {}
             }
         }

@@ -1,11 +1,15 @@
 //! `kubectl gc lint`: mistakes in owner references, in a cluster or in manifests that are not applied yet.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::Path;
 
+use gc_api::ObjectExt;
 use gc_client::{ApiResource, ObjectMeta, OwnerReference};
 use gc_core::owner::{self, validate};
 use gc_graph::{Node, OwnerState, Uid, group_of};
+use gc_print::Command;
+use gc_why_client::{OwnerState as Resolution, describe_owner_elsewhere};
 use serde_json::{Value, json};
 
 use crate::args::{Format, Objects, SelectorFlags};
@@ -39,8 +43,10 @@ pub(crate) fn lint(
     });
     let has_files = flags.has_manifests() && words.is_empty();
     let mut linted: Vec<(Uid, String)> = Vec::new();
+    let mut uids_in_files = BTreeSet::new();
     if has_files {
         for manifest in read_manifests(&flags, out)? {
+            uids_in_files.insert(manifest.object.uid().to_owned());
             let uid = observe(cluster, &manifest, linted.len())?;
             linted.extend(uid.map(|uid| (uid, manifest.source)));
         }
@@ -62,36 +68,79 @@ pub(crate) fn lint(
         linted.extend(found.iter().map(|it| (Uid::new(&it.meta.uid), String::new())));
     }
     cluster.read_missing_owners();
-    let mut found: Vec<(String, Problem, String, Value)> = Vec::new();
+    let mut found = Vec::new();
     for (uid, file) in linted {
         let Some(node) = cluster.inventory.graph().get(&uid) else { continue };
         for (reference, problem) in problems(cluster, node) {
             let owner = name(&reference.kind, &reference.api_version, "", &reference.name, "");
-            let text = format!("owner {owner}: {}", problem.text);
-            found.push((file.clone(), Problem { text, ..problem }, node_name(node, ""), json::object(node)));
+            found.push(Mistake {
+                file: file.clone(),
+                is_of_export: problem.code == "GC101"
+                    && !reference.uid.is_empty()
+                    && uids_in_files.contains(&reference.uid),
+                problem: Problem { text: format!("owner {owner}: {}", problem.text), ..problem },
+                name: node_name(node, ""),
+                object: json::object(node),
+            });
         }
     }
-    found.sort_by(|a, b| (&a.0, &a.1, &a.2).cmp(&(&b.0, &b.1, &b.2)));
+    found.sort_by(|a, b| (&a.file, &a.problem, &a.name).cmp(&(&b.file, &b.problem, &b.name)));
     if out.format != Format::Text {
-        let problems = found.iter().map(|(file, problem, _, object)| {
+        let problems = found.iter().map(|Mistake { file, problem, object, .. }| {
             json!({"code": problem.code, "message": problem.text, "object": object, "file": file})
         });
         out.add(json!({"problems": problems.collect::<Value>()}));
-        return Ok(!found.is_empty());
-    }
-    if found.is_empty() {
+    } else if found.is_empty() {
         out.lines("", &format!("No mistakes were found{}.", cluster.confinement()));
     } else {
-        let mut rows = vec![["CODE", "OBJECT", "PROBLEM", "FILE"].map(str::to_owned).to_vec()];
-        rows.extend(found.iter().map(|(file, problem, object, _)| {
-            vec![problem.code.to_owned(), object.clone(), problem.text.clone(), file.clone()]
-        }));
-        if !has_files {
-            rows.iter_mut().for_each(|row| row.truncate(3));
-        }
-        out.table("", &rows);
+        let (of_export, others): (Vec<_>, Vec<_>) = found.iter().partition(|it| it.is_of_export);
+        print_table(&others, has_files, out);
+        explain_export(&of_export, out);
     }
     Ok(!found.is_empty())
+}
+
+/// A problem of one object.
+struct Mistake {
+    /// Empty for an object in the cluster.
+    file: String,
+    problem: Problem,
+    name: String,
+    object: Value,
+    /// Whether the owner is in the files too, with a UID that the cluster lacks.
+    is_of_export: bool,
+}
+
+fn print_table(mistakes: &[&Mistake], has_files: bool, out: &mut Report<'_>) {
+    if mistakes.is_empty() {
+        return;
+    }
+    let mut rows = vec![["CODE", "OBJECT", "PROBLEM", "FILE"].map(str::to_owned).to_vec()];
+    rows.extend(mistakes.iter().map(|Mistake { file, problem, name, .. }| {
+        vec![problem.code.to_owned(), name.clone(), problem.text.clone(), file.clone()]
+    }));
+    if !has_files {
+        rows.iter_mut().for_each(|row| row.truncate(3));
+    }
+    out.table("", &rows);
+}
+
+/// An export can have hundreds of these references, which all have one cause and one remedy.
+fn explain_export(mistakes: &[&Mistake], out: &mut Report<'_>) {
+    let names = BTreeSet::from_iter(mistakes.iter().map(|it| it.name.clone()));
+    if names.is_empty() {
+        return;
+    }
+    out.lines(
+        "",
+        &format!(
+            "GC101: These objects name an owner that is in the input, but not in the cluster: {}. kubectl apply gives \
+             each owner a new UID, so the garbage collector would delete them. To create them with corrected \
+             references, use {} -f instead.",
+            out.style.list(&names),
+            out.style.renderer.line(&Command::plugin("restore")),
+        ),
+    );
 }
 
 /// Returns the arguments if they name objects in the cluster, and `None` if they name files.
@@ -196,16 +245,21 @@ pub(crate) fn reference_problem(
         // If the owner's API is unavailable, discovery does not know its kinds. The reference may be valid, so report
         // no problem.
         let is_down = cluster.discovery.failed.iter().any(|(version, _)| *version == reference.api_version);
-        return problem("GC103", "its kind is not served").filter(|_| !is_down);
+        return problem("GC103", &Resolution::NotServed.to_string()).filter(|_| !is_down);
     }
-    if cluster.kinds.resource_at(&coordinate).is_none() {
-        return problem("GC104", "no object can have this name and namespace");
-    }
+    let Some(resource) = cluster.kinds.resource_at(&coordinate) else {
+        let is_namespaced =
+            cluster.kinds.is_namespaced(&reference.api_version, &reference.kind) == Some(true);
+        return match is_namespaced && dependent.namespace().is_empty() {
+            true => problem("GC104", &Resolution::WrongScope.to_string()),
+            false => problem("GC104", "invalid: no object can have this name"),
+        };
+    };
     match owner {
         OwnerState::Observed(owner)
             if !owner.namespace().is_empty() && owner.namespace() != dependent.namespace() =>
         {
-            problem("GC102", &format!("it is in the namespace {}", owner.namespace()))
+            problem("GC102", &describe_owner_elsewhere(owner.namespace()))
         }
         OwnerState::Observed(owner) => {
             let is_same = owner.kind() == reference.kind
@@ -217,8 +271,11 @@ pub(crate) fn reference_problem(
                 problem("GC105", &format!("its UID belongs to {}", node_name(owner, "")))
             }
         }
+        OwnerState::Virtual(_) if cluster.inventory.is_replaced(&coordinate) => {
+            problem("GC101", &Resolution::Replaced.to_string())
+        }
         OwnerState::Virtual(_) if cluster.inventory.is_absent(&coordinate) => {
-            problem("GC101", "does not exist")
+            problem("GC101", &Resolution::Absent(resource).to_string())
         }
         OwnerState::Virtual(_) | OwnerState::Absent | OwnerState::Unknown => None,
     }

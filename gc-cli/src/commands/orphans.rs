@@ -24,7 +24,7 @@ pub(crate) fn orphans(cluster: &mut ClusterView, out: &mut Report<'_>) -> Result
             let text = match (reference_problem(cluster, node, &reference, owner), owner) {
                 (Some(Problem { text, .. }), _) => text,
                 (None, OwnerState::Observed(owner)) if owner.is_in_foreground_deletion() => {
-                    "is being deleted, with its dependents".into()
+                    gc_why_client::OwnerState::Waiting.to_string()
                 }
                 _ => continue,
             };

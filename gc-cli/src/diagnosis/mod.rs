@@ -1,21 +1,22 @@
 //! Runs the diagnoses of gc-why, and gathers the facts that they ask for.
 
-mod backlog;
 mod candidates;
 mod collected;
+mod deleted_workloads;
 mod gather;
 mod holders;
 mod losses;
 mod requests;
+mod second_pass;
 mod updates;
 
 use gc_api::ObjectId;
 use gc_why::{Controller, Diagnosis, Facts, Subject, find_controller};
 pub(crate) use gc_why_client::object_id;
 
-pub(crate) use self::backlog::diagnose_with_backlog;
 pub(crate) use self::collected::{Cascade, collected};
 pub(crate) use self::gather::{gather, new_facts};
+pub(crate) use self::second_pass::diagnose_fully;
 use crate::args::Format;
 use crate::cluster::{ClusterView, Gap};
 use crate::output::failure::Failure;

@@ -1,6 +1,6 @@
 //! A restore does not start a controller that would finish the deletion that is being taken back.
 
-use gc_tests::sim::Timestamp;
+use gc_tests::sim::{Request, Timestamp};
 use jiff::SignedDuration;
 use serde_json::json;
 
@@ -56,6 +56,25 @@ fn controller_returns_after_the_finalizer_is_removed() {
     let released = lab.follow(&output, "To let it go");
     lab.follow(&output, "Then restore the rest");
     assert!(lab.has("deployments.apps", "operator"), "{released}");
+}
+
+#[test]
+fn cleanup_that_has_begun_is_quoted_and_ends_with_a_warning() {
+    let lab = accident("patch");
+    let condition =
+        json!({"type": "Deleting", "status": "True", "lastTransitionTime": Timestamp::now().to_string()});
+    let status = json!({"status": {"phase": "Deleting", "conditions": [condition]}});
+    let path = "/apis/example.com/v1/namespaces/apps/widgets/app";
+    for path in [path, &format!("{path}/status")] {
+        lab.front.with(|server| server.handle(Timestamp::now(), &Request::merge_patch(path, &status)));
+    }
+    let output = lab.says("undo deploy/operator widget/app -A --yes", 1, "has reported \"phase: Deleting");
+    assert!(!output.contains("can still be stopped"), "{output}");
+
+    lab.follow(&output, "To let it go");
+    lab.says("restore -f DIR --yes", 2, "its operator reported \"phase: Deleting");
+    let widget = lab.object("widgets.example.com", "apps", "app");
+    assert!(widget.is_object() && !widget.to_string().contains("cleanup-begun"), "{widget}");
 }
 
 #[test]

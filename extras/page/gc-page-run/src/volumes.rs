@@ -13,6 +13,8 @@ use crate::live_page::LivePage;
 /// For how many volumes of one page the driver's own object is read, and how long each read may take.
 const DISKS_MAX: usize = 20;
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
+/// A busy server can take seconds for the list, on which every judgement of a disk depends.
+const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// `volumes` as `kubectl gc deleted` judges them, with those that wait to be destroyed in the wanted namespaces. Without
 /// a `client`, the viewer may not see volumes.
@@ -22,8 +24,9 @@ pub(crate) fn present_state(
     page: &LivePage,
     is_wanted: &dyn Fn(&str) -> bool,
 ) -> Value {
+    let objects = client
+        .and_then(|client| list(&client.with_response_timeout(LIST_TIMEOUT), !volumes.items.is_empty()));
     let client = client.map(|client| client.with_response_timeout(READ_TIMEOUT));
-    let objects = client.as_ref().and_then(|client| list(client, !volumes.items.is_empty()));
     let live: Vec<Volume<'_>> = objects.iter().flatten().map(Volume::new).collect();
     let now_s = jiff::Timestamp::now().as_second();
     volumes.add_waiting(&live, now_s, is_wanted);

@@ -18,6 +18,8 @@ pub struct Inventory {
     finalizers: HashMap<Uid, Vec<String>>,
     /// Owners that do not exist, although owner references name them.
     absent: HashSet<Coordinate>,
+    /// Those of the absent owners whose name another object has.
+    replaced: HashSet<Coordinate>,
     /// The objects that use each PersistentVolumeClaim or PersistentVolume.
     users: HashMap<Uid, Vec<Uid>>,
 }
@@ -116,6 +118,17 @@ impl Inventory {
     /// Records that an owner does not exist, although owner references name it.
     pub fn record_absent(&mut self, owner: Coordinate) {
         self.absent.insert(owner);
+    }
+
+    /// Like [`Inventory::record_absent`], for an owner whose name another object has now.
+    pub fn record_replaced(&mut self, owner: Coordinate) {
+        self.replaced.insert(owner.clone());
+        self.record_absent(owner);
+    }
+
+    /// Whether [`Inventory::record_replaced`] was called for this owner.
+    pub fn is_replaced(&self, owner: &Coordinate) -> bool {
+        self.replaced.contains(owner)
     }
 
     /// Whether [`Inventory::record_absent`] was called for this owner.

@@ -10,7 +10,7 @@ use crate::wrap::{words, wrap};
 
 /// The spaces between two columns, as in kubectl.
 const GAP: usize = 3;
-/// If less is left for the last column of a table, its text continues below the other columns.
+/// If less is left for the last column, its text is not wrapped inside that column.
 const LAST_COLUMN_MIN: usize = 24;
 /// The rest of a row must not look like the next row.
 const CONTINUATION: &str = "    ";
@@ -66,7 +66,7 @@ impl Layout {
                 format!("{}{separator}{}\n", self.fill("", "  ", text), command_text(command, renderer))
             }
             Block::Table(indent, rows) => {
-                align(indent, rows, renderer).iter().map(|row| self.table_row(indent, row) + "\n").collect()
+                align(indent, rows, renderer).iter().map(|row| self.table_row(row) + "\n").collect()
             }
             Block::Listing(indent, rows) => {
                 align(indent, rows, renderer).iter().map(|row| self.listing_row(indent, row) + "\n").collect()
@@ -75,7 +75,7 @@ impl Layout {
         }
     }
 
-    fn table_row(self, indent: &str, row: &Row) -> String {
+    fn table_row(self, row: &Row) -> String {
         let line = format!("{}{}", row.start, row.last);
         let line = line.trim_end();
         if row.ends_with_command || self.columns.is_none_or(|columns| display_width(line) <= columns) {
@@ -85,14 +85,15 @@ impl Layout {
         if self.width_after(start).is_some() {
             return self.fill(&row.start, &" ".repeat(start), &row.last);
         }
-        self.fill("", &format!("{indent}{CONTINUATION}"), line)
+        // Wrapped as prose, the cells would land in other columns. So the terminal breaks the row, as it does for kubectl.
+        line.into()
     }
 
     fn listing_row(self, indent: &str, row: &Row) -> String {
         let widest = words(&row.last).iter().map(|word| display_width(word.trim_end())).max().unwrap_or(0);
         let fits = self.width_after(display_width(&row.start)).is_some_and(|width| widest <= width);
         if fits || row.ends_with_command || self.columns.is_none() {
-            return self.table_row(indent, row);
+            return self.table_row(row);
         }
         let below = format!("{indent}{CONTINUATION}");
         format!("{}\n{}", self.fill("", "", row.start.trim_end()), self.fill(&below, &below, &row.last))

@@ -13,6 +13,7 @@ mod saved;
 mod wording;
 
 pub use decide::Action;
+pub use decide::cleanup::{may_be_cleaned_up, with_cleanup_note};
 pub use decide::field_managers::{FIELD_MANAGER, PATCH_MANAGER};
 pub use decide::hold::{Hold, is_deletion_refused, waits_for_controller};
 pub use decide::replace::{Newcomer, Replacement};

@@ -334,6 +334,16 @@ impl Undo {
         }
     }
 
+    /// Replaces the saved copies of these members.
+    pub fn amend_members(&mut self, objects: &[Value]) {
+        for object in objects {
+            if let Some(member) = self.contents.members.get_mut(object.uid()) {
+                member.set_object(object);
+                self.is_saved = false;
+            }
+        }
+    }
+
     /// All objects for the file, if they have changed since [`Undo::mark_saved`].
     pub fn unsaved(&self) -> Option<Vec<Value>> {
         (!self.is_saved).then(|| self.contents.objects())

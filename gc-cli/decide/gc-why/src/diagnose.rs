@@ -231,6 +231,7 @@ fn name_collector(facts: &Facts, id: &ObjectId, note: &mut Finding) {
     if matches!(collector.standing.proof, Proof::NoLease(_)) {
         note.advise(Step::CheckCollector);
     }
+    note.doubt_collector();
 }
 
 /// What keeps the ancestor. `None` if it is to stay after all, as after a deletion with Orphan that gc-daemon remembers.

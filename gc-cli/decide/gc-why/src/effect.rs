@@ -55,12 +55,14 @@ impl Effect {
             | Step::FindCopy
             | Step::CheckDaemon
             | Step::CheckCollector
+            | Step::CheckCollectorFlag
             | Step::CheckAwaited
             | Step::CheckNamers(_)
             | Step::CheckControllerManager { .. }
             | Step::AskSomebody { .. }
             | Step::AskAgain
             | Step::AskAbout(_)
+            | Step::AskAboutOwners(_)
             | Step::AskAboutContents(_)
             | Step::TryAgain
             | Step::RepairStorage

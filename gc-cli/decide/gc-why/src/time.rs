@@ -1,5 +1,7 @@
 //! How long things take in a cluster that works, in seconds.
 
+/// Most finalizers are removed by then, so a slow search for their controller is rarely in vain.
+pub(crate) const PROMPT_S: i64 = 10;
 /// A controller that works has reacted to a deletion.
 pub(crate) const REACTION_S: i64 = 60;
 /// A failure is no longer transient. Cloud APIs refuse deletions for some minutes while they detach what depends on a

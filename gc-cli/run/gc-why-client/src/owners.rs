@@ -61,6 +61,11 @@ impl fmt::Display for OwnerState<'_> {
     }
 }
 
+/// The state of an owner that exists, but not in the namespace of its dependent.
+pub fn describe_owner_elsewhere(namespace: &str) -> String {
+    format!("invalid: it is in the namespace {namespace}")
+}
+
 /// Reads the owner that `reference` names. `namespace` is that of the dependent.
 pub fn read_owner<'a>(api: &'a Api, reference: &OwnerReference, namespace: &str) -> OwnerState<'a> {
     classify_owner(&api.kinds, reference, namespace, |resource, namespace| {

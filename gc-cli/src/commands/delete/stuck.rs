@@ -41,5 +41,5 @@ pub(super) fn diagnose(
     let subjects: Vec<Subject> = subjects
         .map(|(object, node)| Subject::Object(diagnosis::object_id(node), object.name(cluster)))
         .collect();
-    diagnosis::diagnose_with_backlog(cluster, connection, &mut diagnosis::new_facts(cluster), &subjects, out)
+    diagnosis::diagnose_fully(cluster, connection, &mut diagnosis::new_facts(cluster), &subjects, out)
 }

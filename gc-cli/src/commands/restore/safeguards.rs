@@ -46,9 +46,11 @@ impl Holds {
             return;
         }
         if !controllers.is_empty() {
+            let has_begun = held.iter().any(|hold| hold.cleanup.is_some());
             out.tell(&format!(
-                "Held back: {}. A deletion that is under way may only be waiting for it, and can still be stopped.",
-                names(&controllers)
+                "Held back: {}. A deletion that is under way may only be waiting for it, {}.",
+                names(&controllers),
+                if has_begun { "but its cleanup has begun" } else { "and can still be stopped" }
             ));
         }
         let shown = held.len().min(style.shown_max().max(HOLDS_MAX));
@@ -78,6 +80,12 @@ impl Holds {
 fn explain_hold(hold: &Hold, out: &mut Report<'_>) {
     let object = hold.object.reference();
     out.tell(&danger(hold));
+    if let Some(report) = &hold.cleanup {
+        out.tell(&format!(
+            "Since the deletion began, its controller has reported {report:?}. A restore does not bring back what that \
+             has deleted."
+        ));
+    }
     if let Some(obstacle) = &hold.obstacle {
         out.tell(&format!("The restore does not wait for it, because {obstacle}."));
     }
@@ -93,7 +101,10 @@ fn explain_hold(hold: &Hold, out: &mut Report<'_>) {
     }
     for finalizer in &hold.finalizers {
         let command = Command::plugin("release --finalizer").word(finalizer).object(&object);
-        out.advise("To let it go without that clean-up, after seeing which dependents go with it:", command);
+        let skipped = if hold.cleanup.is_some() { "the rest of that" } else { "that" };
+        let text =
+            format!("To let it go without {skipped} clean-up, after seeing which dependents go with it:");
+        out.advise(&text, command);
     }
 }
 

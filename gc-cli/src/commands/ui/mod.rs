@@ -18,7 +18,6 @@ use gc_daemon::daemon::Observer;
 use gc_print::Renderer;
 use gc_relay::PluginPages;
 use gc_serve::Guard;
-use gc_undo::Findings;
 use serde_json::Value;
 
 use crate::args::Ui;
@@ -112,7 +111,7 @@ pub(crate) fn ui(
 
     // Nobody looks at the terminal while the page searches the past.
     cluster.progress.turn_off();
-    let mut earlier = Findings::default();
+    let mut earlier = past::Earlier::default();
     while !backend.thread.is_finished() {
         match requests.recv_timeout(POLL_INTERVAL) {
             Ok(PageRequest { question: (), answer }) => {

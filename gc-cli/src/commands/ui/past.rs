@@ -1,9 +1,10 @@
 //! The data of `/ui/past`: what `kubectl gc deleted` lists, in the form that the live page shows.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use gc_api::ObjectExt;
-use gc_journal::journal::Disk;
+use gc_journal::journal::{Deletions, Disk};
 use gc_print::Command;
 use gc_undo::{Account, Deletion, Findings, History, Record, Selection};
 use serde_json::{Value, json};
@@ -23,13 +24,20 @@ const PERIOD_S: i64 = 3_600;
 /// A row names this many of its objects.
 const OBJECTS_MAX: usize = 200;
 
-/// Reads the history of all namespaces, because the page filters them itself. The API server forgets a deletion within
-/// minutes, so `earlier` keeps what the searches so far have found.
+/// What the searches so far have found. The API server forgets a deletion within minutes.
+#[derive(Default)]
+pub(super) struct Earlier {
+    found: Findings,
+    /// The period that they cover without a gap, in seconds since the Unix epoch.
+    covered_s: Option<RangeInclusive<i64>>,
+}
+
+/// Reads the history of all namespaces, because the page filters them itself.
 pub(super) fn read(
     cluster: &Cluster,
     connection: &Connection,
     daemon: &Daemon,
-    earlier: &mut Findings,
+    earlier: &mut Earlier,
     style: &Style,
 ) -> Result<Value, Failure> {
     // The journal comes first. Otherwise a deletion during the search would look like one that the server has forgotten.
@@ -38,7 +46,7 @@ pub(super) fn read(
     let sources = Sources::find(cluster, connection, None)?;
     let selection = Selection { since_s: Some(cluster.now_s() - PERIOD_S), ..Selection::default() };
     let mut history = past::search(cluster, &sources, selection, style);
-    history.add_forgotten(std::mem::take(earlier));
+    history.add_forgotten(std::mem::take(&mut earlier.found));
     history.add_journal(noted.map(journal::entries).unwrap_or_default());
 
     let account = history.account(&|record| {
@@ -55,15 +63,28 @@ pub(super) fn read(
     let mut gaps = print::omissions(cluster, &history, Some(&sources), style);
     gaps.extend(journal.as_ref().err().map(|failure| format!("The journal was not read: {failure}.")));
 
-    let page = Page { cluster, history: &history, account: &account, explained, disks: &disks, style };
+    let known_since_s = print::known_since_s(&history, &sources);
+    let adjoining = earlier.covered_s.as_ref().filter(|covered| covered.contains(&known_since_s));
+    let since_s = adjoining.map_or(known_since_s, |covered| *covered.start());
+
+    let others = noted.map(other_deletions).unwrap_or_default();
+    let page =
+        Page { cluster, history: &history, account: &account, explained, disks: &disks, others, style };
     let data = json!({
-        "since": time(print::known_since_s(&history, &sources)),
+        "since": time(since_s),
         "gaps": gaps,
         "rows": Value::from_iter(account.rows.iter().map(|row| page.row_with_parts(row))),
         "volumes": Value::from_iter(disks.items.iter().map(|disk| page.disk(disk))),
     });
-    *earlier = history.found;
+    *earlier = Earlier { covered_s: Some(since_s..=history.now_s), found: history.found };
     Ok(data)
+}
+
+/// The UIDs of the journal's deletions that are neither a cause nor caused by one.
+fn other_deletions(deletions: &Deletions) -> BTreeSet<&str> {
+    let causes = BTreeSet::from_iter(deletions.causes.iter().map(|cause| &cause.object.uid));
+    let others = deletions.objects.iter().filter(|it| it.cause.is_empty() && !causes.contains(&it.uid));
+    others.map(|object| object.uid.as_str()).collect()
 }
 
 /// What the rows are made from.
@@ -73,6 +94,8 @@ struct Page<'a> {
     account: &'a Account<'a>,
     explained: Vec<Explained<'a>>,
     disks: &'a Disks,
+    /// See [`other_deletions`]. The page must not count those twice.
+    others: BTreeSet<&'a str>,
     style: &'a Style,
 }
 
@@ -115,6 +138,8 @@ impl<'a> Page<'a> {
         fields["explanation"] = json!(explanation);
         fields["command"] =
             json!(self.command(row, namespace).map(|command| self.style.renderer.line(&command)));
+        fields["restoresOthers"] = self.exceeds(row, namespace).into();
+        fields["otherCount"] = row.members.iter().filter(|it| self.others.contains(&*it.uid)).count().into();
         fields["absentOwners"] =
             owners.iter().flat_map(|object| object.owners()).map(|it| it["uid"].clone()).collect();
         fields["uids"] = row.members.iter().map(|member| &*member.uid).collect();
@@ -145,14 +170,23 @@ impl<'a> Page<'a> {
 
     fn command(&self, row: &Deletion<'a>, namespace: &str) -> Option<Command> {
         let lost = if self.disks.can_be_saved_among(&row.members) { row.first } else { row.missing()? };
+        let exceeds = self.exceeds(row, namespace);
         // Otherwise the command for one object would take back too little, or the objects of other namespaces too.
         let is_one_cascade = row.roots.len() == 1
             && !row.first.is_name_only
-            && self.account.cascade(row.first).len() == row.members.len();
+            && (exceeds || self.account.cascade(row.first).len() == row.members.len());
         Some(if is_one_cascade {
             print::undo_command(lost)
         } else {
-            Command::plugin("undo").namespace(namespace)
+            Command::plugin("undo").namespace(if exceeds { "" } else { namespace })
         })
+    }
+
+    /// Whether the row is confined to `namespace`, but has a cluster-scoped root, such as a CRD, that has taken objects of
+    /// other namespaces along. `undo -n` would not offer its objects, because they cannot come back without that root.
+    fn exceeds(&self, row: &Deletion<'a>, namespace: &str) -> bool {
+        let is_foreign = |member: &&Record| !["", namespace].contains(&member.home());
+        let reaches_others = |root: &&Record| self.account.cascade(root).iter().any(is_foreign);
+        !namespace.is_empty() && row.roots.iter().filter(|root| root.home().is_empty()).any(reaches_others)
     }
 }

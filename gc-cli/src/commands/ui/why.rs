@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::args::Format;
 use crate::cluster::connection::Connection;
 use crate::cluster::{Cluster, ClusterView};
-use crate::diagnosis::{diagnose_with_backlog, new_facts};
+use crate::diagnosis::{diagnose_fully, new_facts};
 use crate::output::failure::Failure;
 use crate::output::progress::Indicator;
 use crate::output::report::{Report, describe_failures};
@@ -35,7 +35,7 @@ pub(super) fn read(connection: &Connection, asked: &ObjectId, style: &Style) -> 
     let mut unused_output = io::sink();
     let mut unused_errors = io::sink();
     let mut report = Report::new(Format::Json, style, &mut unused_output, &mut unused_errors);
-    let diagnoses = diagnose_with_backlog(&mut cluster, &connection, &mut facts, &[subject], &mut report)?;
+    let diagnoses = diagnose_fully(&mut cluster, &connection, &mut facts, &[subject], &mut report)?;
     let diagnosis = diagnoses.first().ok_or_else(|| Failure::new("bug: there is no diagnosis"))?;
 
     let mut gaps = report.new_footer(&cluster);

@@ -119,7 +119,8 @@ impl Session<'_, '_> {
         self.save(cluster, out)?;
 
         // 7. Save what else a restore needs: deleted PVs whose disks may have survived, the VolumeSnapshotContents that
-        // were retained, and the live objects that the user will be told to delete.
+        // were retained, the live objects that the user will be told to delete, and which operators have begun to clean up.
+        self.undo.amend_members(&terminating::with_cleanup_notes(cluster, &self.undo.contents().members()));
         self.undo.add_deleted_volumes(&sources.with(cluster, out.style));
         self.undo.add_live(&self.offers.retained_contents_of(&self.undo.contents().members()));
         let obstacles =

@@ -1,10 +1,13 @@
 //! Kubernetes cannot cancel a deletion. This says what has to happen before it finishes, and does none of it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use gc_api::ObjectExt;
+use gc_api::{ObjectExt, Target};
 use gc_claims::VolumeClaim;
+use gc_read::read_objects;
 use gc_restore::unmount::Mounted;
+use gc_restore::{may_be_cleaned_up, with_cleanup_note};
 use gc_undo::Record;
 use gc_undo::disks::{Release, companions, surviving_pods};
 use gc_volumes::{ClaimRef, Volume};
@@ -70,6 +73,21 @@ pub(super) fn explain(
         ));
     }
     obstacles
+}
+
+/// The saved copies of the terminating members whose operators have begun to clean up, each with a note that says so.
+pub(super) fn with_cleanup_notes(cluster: &Cluster, members: &[&Record]) -> Vec<Value> {
+    let terminating = members.iter().filter(|it| it.is_terminating()).filter_map(|it| it.object());
+    let located = terminating.filter(may_be_cleaned_up).filter_map(|saved| {
+        let resource = Arc::clone(cluster.kinds.resolve(saved.api_version(), saved.kind())?);
+        Some((Target { resource, namespace: saved.namespace().into(), name: saved.name().into() }, saved))
+    });
+    let (targets, saved): (Vec<Target>, Vec<Value>) = located.unzip();
+    let reads = read_objects(cluster, &targets, |_, object| Some(object));
+    let noted = targets.iter().zip(&saved).zip(reads).filter_map(|((target, saved), read)| {
+        with_cleanup_note(saved, &cluster.outcome(&target.resource, read).optional()??)
+    });
+    noted.collect()
 }
 
 fn ask_administrator(cluster: &Cluster, mut claims: Vec<&Record>, members: &[&Record], out: &mut Report<'_>) {

@@ -26,7 +26,7 @@ use crate::args::{Format, Objects};
 use crate::cluster::connection::Connection;
 use crate::cluster::daemon::Daemon;
 use crate::cluster::{Cluster, ClusterView, both, map_in_parallel};
-use crate::diagnosis::{diagnose_with_backlog, new_facts};
+use crate::diagnosis::{diagnose_fully, new_facts};
 use crate::output::failure::{Failure, Kind};
 use crate::output::report::Report;
 use crate::select::selector::{Selected, select};
@@ -94,7 +94,7 @@ pub(crate) fn why(
     let gone =
         missing.iter().map(|(target, _)| Subject::Gone(id_of(target, ""), cluster.target_name(target)));
     let subjects: Vec<Subject> = subjects.into_iter().chain(gone).collect();
-    let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &subjects, out)?;
+    let diagnoses = diagnose_fully(cluster, connection, &mut facts, &subjects, out)?;
     let (found, gone) = diagnoses.split_at(diagnoses.len() - missing.len());
     // The search of the past takes seconds. For one object, it only adds to the end of the answer.
     let only = if let ([object], [diagnosis]) = (&selected[..], &diagnoses[..]) {
@@ -250,7 +250,7 @@ pub(crate) fn stuck(
     let is_partial = !cluster.gaps.forbidden().is_empty() || !cluster.gaps.only_at_home().is_empty();
     let subject = Subject::Terminating(cluster.searched_namespace().to_owned());
     let mut facts = new_facts(cluster);
-    let diagnoses = diagnose_with_backlog(cluster, connection, &mut facts, &[subject], out)?;
+    let diagnoses = diagnose_fully(cluster, connection, &mut facts, &[subject], out)?;
     let needs_attention = diagnoses.iter().any(Diagnosis::needs_attention);
     if is_partial && !needs_attention && out.format == Format::Text {
         out.lines("", &format!("No object that you can see{} is being deleted.", cluster.confinement()));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use gc_api::{LabelSelector, ObjectExt, Target, is_built_in};
-use gc_client::{ApiResource, Discovery};
+use gc_client::ApiResource;
 use gc_graph::group_of;
 
 use super::{RemovedKinds, namespaces_for_projects, target_in};
@@ -51,13 +51,23 @@ fn is_kept(manifest: &Manifest) -> bool {
     policy.is_some_and(|it| it.trim().eq_ignore_ascii_case("keep"))
 }
 
-/// Whether the manifest has a custom kind that no version serves, as after the deletion of its definition.
+/// Whether no version serves the kind of the manifest: its CRD was deleted, or Kubernetes has removed it.
 fn is_kind_removed(cluster: &Cluster, manifest: &Manifest) -> bool {
     let group = group_of(manifest.api_version());
-    let Discovery { resources, failed, .. } = &cluster.discovery;
-    !is_built_in(group)
-        && !resources.iter().any(|it| it.group == group && it.kind.eq_ignore_ascii_case(manifest.kind()))
-        && !failed.iter().any(|(version, _)| group_of(version) == group)
+    // Kubernetes removes only alpha and beta versions, so an unknown kind in a stable one is a typo.
+    let is_unstable = ["alpha", "beta"].iter().any(|word| manifest.api_version().contains(word));
+    cluster.kinds.similar(manifest.api_version(), manifest.kind()).is_none()
+        && !cluster.discovery.failed.iter().any(|(version, _)| group_of(version) == group)
+        && (!is_built_in(group) || is_unstable)
+}
+
+/// What to do about a manifest whose kind is not served in its API version.
+fn advice_for_unserved(cluster: &Cluster, api_version: &str, kind: &str) -> String {
+    match cluster.kinds.similar(api_version, kind) {
+        Some(served) => format!("the server has {} in {}", served.kind, served.api_version()),
+        None if is_built_in(group_of(api_version)) => "check the spelling".into(),
+        None => "check that its CRD is installed".into(),
+    }
 }
 
 /// The selector that the labels in a manifest must match.
@@ -87,7 +97,8 @@ pub(crate) fn target_of(
         return Err(manifest.error(&if cluster.note_unavailable(|version| version == api_version) {
             format!("{kind} {name:?}: the API {api_version} is not available")
         } else {
-            format!("{kind} {name:?}: the server has no kind {kind} in {api_version}; check that its CRD is installed")
+            let advice = advice_for_unserved(cluster, api_version, kind);
+            format!("{kind} {name:?}: the server has no kind {kind} in {api_version}; {advice}")
         }));
     };
     if name.is_empty() {

@@ -3,6 +3,7 @@
 mod accident;
 mod account;
 mod causes;
+mod changes;
 mod data;
 mod large;
 mod outages;
@@ -27,9 +28,16 @@ pub fn run() -> Result<(), Box<dyn Error>> {
     past::run()?;
     past::with_stuck_namespace()?;
     causes::run()?;
+    changes::of_rows()?;
     outages::of_permissions()?;
     large::run()?;
-    run_together(&[outages::of_api_server, outages::of_port_forward, sign_in::run, account::run])?;
+    run_together(&[
+        outages::of_api_server,
+        changes::with_slow_volumes,
+        outages::of_port_forward,
+        sign_in::run,
+        account::run,
+    ])?;
     println!("The live page works in Chromium. Screenshots: {}", tab::screenshots()?.display());
     Ok(())
 }

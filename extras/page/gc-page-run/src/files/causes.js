@@ -23,10 +23,13 @@ function diagnosedRow(answers, groups) {
   const uids = new Set(objects.map(({ uid }) => uid));
   const ownGroups = groups.filter((group) => group.objects.every(({ uid }) => uids.has(uid)));
   const holds = distinct([...answers, ...ownGroups].flatMap((it) => it.holds ?? []));
+  // The metadata names only some objects of a large group, but its count is newer than that of the diagnosis.
+  const withFinalizer = groups.filter((group) => cause === "Finalizer" && group.cause === cause && group.finalizer === finalizer);
+  const countMax = withFinalizer.reduce((sum, group) => sum + group.count, 0) || Infinity;
   return {
     outlook, cause, finalizer, controller, answers, objects,
     holds: holds.filter(({ uid }) => !uids.has(uid)),
-    count: objects.length + unnamed,
+    count: Math.min(objects.length + unnamed, countMax),
     age: Number.isFinite(since) ? age((Date.now() - since) / 1000, true) : "",
   };
 }
@@ -55,7 +58,7 @@ function isExplained(group, answers) {
 }
 
 /// The next search can be minutes away, but the metadata shows at once that a finalizer is gone from all objects, or that
-/// the objects are gone. `earlier` are the groups at the time of the search.
+/// some objects are gone. `earlier` are the groups at the time of the search.
 function unresolved({ causes: answers, earlier = [] }, { causes: groups, causeCount }) {
   if (groups.length < causeCount) return answers;
   const hasFinalizer = (all, { finalizer }) => all.some((group) => finalizer && group.finalizer === finalizer);
@@ -63,7 +66,12 @@ function unresolved({ causes: answers, earlier = [] }, { causes: groups, causeCo
   const areAllNamed = groups.every(({ objects, count }) => objects.length === count);
   const hasEnded = (answer) => hasFinalizer(earlier, answer) && !hasFinalizer(groups, answer) ||
     areAllNamed && hasObject(earlier, answer) && !hasObject(groups, answer);
-  return answers.filter((answer) => !hasEnded(answer));
+  const hasLeft = (object) => areAllNamed && hasObject(earlier, { objects: [object] }) && !hasObject(groups, { objects: [object] });
+  const shrink = (answer) => {
+    const objects = answer.objects.filter((object) => !hasLeft(object));
+    return { ...answer, objects, count: answer.count - answer.objects.length + objects.length };
+  };
+  return answers.filter((answer) => !hasEnded(answer)).map(shrink);
 }
 
 /// `stuck` is the data of /ui/stuck. The `id` of a row stays the same when its diagnosis arrives.

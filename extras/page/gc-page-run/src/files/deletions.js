@@ -106,6 +106,9 @@ function singleRow(name, details, action) {
     html("th", { scope: "row" }, name, html("small", {}, details), action), html("td", { class: "count" }, "0")));
 }
 
+/// Follows a command that restores more than the rows of one namespace show.
+const otherNamespaces = () => html("small", {}, "This command also restores what went with it in other namespaces.");
+
 const place = ({ namespace }) => namespace && `in ${namespace} · `;
 
 function causeRows({ list, ...cause }) {
@@ -118,8 +121,9 @@ function causeRows({ list, ...cause }) {
     cause.explanation ? ` · For each: ${cause.explanation}` : "",
   ];
   const name = title({ ...cause, namespace: "" });
+  const exceedsFilter = chosenNamespace() && !cause.namespace && cause.kind !== "Namespace" && !cause.isRecreated;
   return rows(cause.uid, cause.wasObserved ? name : `Dependents of ${name}`, details, cause.count, () => objectsOf(cause, list),
-    cause.wasObserved ? undo(cause) : "");
+    cause.wasObserved ? [undo(cause), exceedsFilter ? otherNamespaces() : ""] : "");
 }
 
 /// A row of `kubectl gc deleted`. The journal is read more often, so its `noted` objects can know better.
@@ -129,7 +133,8 @@ function pastRows(row, noted) {
   const where = row.parts?.length > 1 ? `in ${plural(row.parts.length, "namespace")} · ` : place(row);
   const details = [where, when(row), row.isTerminating ? " · still terminating" : "", row.explanation ? ` · ${row.explanation}` : ""];
   const hasComeBack = row.rootCount === 1 && !row.isRecreated && noted.some(({ uid, isRecreated }) => uid === row.uid && isRecreated);
-  const action = row.command && !hasComeBack ? command(row.command) : html("small", {}, row.isNameOnly && !hasComeBack ? "only its name is known" : "it exists again");
+  const action = row.command && !hasComeBack ? [command(row.command), row.restoresOthers ? otherNamespaces() : ""] :
+    html("small", {}, row.isNameOnly && !hasComeBack ? "only its name is known" : "it exists again");
   const uids = new Set(row.uids);
   const count = Math.max(uids.size - row.rootCount, noted.reduce((sum, { uid, count = 0 }) => sum + (uids.has(uid) ? count : 0), 0));
   const rest = count + row.rootCount - row.objects.length;
@@ -155,15 +160,19 @@ function render({ error, namespace, count, since, causes, causeCount, others, ot
   const named = newCauses.filter((cause) => !isRun(cause));
   const singles = others.filter((object) => isNew(object) && !isRoutine(object));
   const routine = others.filter((object) => isNew(object) && isRoutine(object));
-  const routineCount = routine.length + otherCount - others.length;
+  // The journal names only the newest of its other deletions. The rows of the past say how many of all those they show.
+  const inRows = past.rows.reduce((sum, row) => sum + row.otherCount, 0);
+  const unnamed = Math.min(otherCount - others.length, Math.max(0, otherCount - inRows - singles.length - routine.length));
+  const routineCount = routine.length && routine.length + unnamed;
   const shownCauses = named.slice(0, showsAll ? undefined : CAUSES_MAX);
   const shownRows = past.rows.slice(0, showsAll ? undefined : PAST_ROWS_MAX);
-  const hidden = causeCount - causes.length + named.length - shownCauses.length + past.rows.length - shownRows.length;
+  const hidden = causeCount - causes.length + named.length - shownCauses.length + past.rows.length - shownRows.length +
+    (routineCount ? 0 : unnamed);
   const toggle = () => {
     showsAll = !showsAll;
     refresh();
   };
-  const newest = () => [objectList(routine, undo), otherCount > others.length ? note("These are among the newest. To find another, search for its name.") : ""];
+  const newest = () => [objectList(routine, undo), unnamed > 0 ? note("These are among the newest. To find another, search for its name.") : ""];
   const pods = runs.reduce((sum, run) => sum + run.count, 0);
   return [
     failure,
@@ -176,7 +185,7 @@ function render({ error, namespace, count, since, causes, causeCount, others, ot
       hidden > 0 ? html("tbody", {}, html("tr", {},
         html("td", { colspan: 2, class: "note" }, `and ${plural(hidden, "more deletion")}`))) : "",
       routineCount > 0 ? rows(OTHERS, "Other deletions", "not caused by another one", routineCount, newest) : ""),
-    showsAll || hidden > 0 || otherCount > others.length ? button("all-deletions", showsAll ? "Show the first rows" : "Show all", toggle) : "",
+    showsAll || hidden > 0 || unnamed > 0 ? button("all-deletions", showsAll ? "Show the first rows" : "Show all", toggle) : "",
     count > 0 ? note(`Seen since ${since}: ${plural(count, "object")}${namespace && ` in ${namespace}`}`) : "",
     past.gaps.length > 0 ? note(past.gaps.join(" ")) : "",
   ];

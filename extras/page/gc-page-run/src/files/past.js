@@ -6,7 +6,7 @@ import { slowSearch } from "./slow.js";
 let past = { state: "loading", rows: [], volumes: [], gaps: [] };
 
 const search = slowSearch("/ui/past", {}, (answer, readAt) => {
-  past = { ...answer, state: "read", readAt, since: past.since ?? answer.since };
+  past = { ...answer, state: "read", readAt };
 }, (error, isAbsent) => {
   past = isAbsent ? { ...past, state: "absent" } : { ...past, state: "failed", gaps: [`The API server's past was not read: ${error.message}`] };
 });
@@ -16,7 +16,9 @@ export const rowsIn = ({ rows }, namespace) => rows.flatMap((row) => row.parts ?
 
 /// The time in milliseconds since which an answer of /ui/deleted or the past has all deletions.
 export function coveredSince({ since, completeSince }, past) {
-  return Math.min(Math.max(Date.parse(since), Date.parse(completeSince)), past.since ? Date.parse(past.since) : Infinity);
+  const journalSince = Math.max(Date.parse(since), Date.parse(completeSince));
+  // After a restart, nothing covers the time between the last answer of the past and the start of the new journal.
+  return past.since && journalSince <= past.readAt ? Math.min(journalSince, Date.parse(past.since)) : journalSince;
 }
 
 /// Returns the answer so far. Asks again if `version` has changed, and then calls `onChange`.

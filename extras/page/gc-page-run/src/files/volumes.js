@@ -30,13 +30,13 @@ const sum = (counts, names) => names.reduce((total, name) => total + (counts[nam
 function addDisks(all, disks, readAt, isCut) {
   for (const disk of disks) {
     const known = all.items.filter((item) => isSameDisk(item, disk));
-    // What is gone does not change. Without a list of the volumes, a warning stays, but good news does not.
-    const isBetter = (item) => !item.reclaimPolicy && (GONE.includes(disk.fate) && item.fate !== "destroyed" ||
-      item.state === "unknown" && disk.risk === "canBeSaved");
+    // What is gone does not change. Without a list of the volumes, the newest source counts, also if its news is good.
+    const isBetter = (item) => !item.reclaimPolicy &&
+      (GONE.includes(disk.fate) && item.fate !== "destroyed" || item.state === "unknown" && disk.state !== "unknown");
     // The journal counts the disks that it does not name.
     if (known.length === 0 ? isCut : !known.every(isBetter)) continue;
     for (const { fate } of known) all.counts[fate] -= 1;
-    all.items = [...all.items.filter((item) => !known.includes(item)), { ...disk, isRetained: false, hasRetain: false, readAt }];
+    all.items = [...all.items.filter((item) => !known.includes(item)), { ...disk, readAt }];
     all.counts[disk.fate] = (all.counts[disk.fate] ?? 0) + 1;
   }
 }

@@ -214,6 +214,8 @@ pub(crate) enum ObjectFinding {
     },
     /// With what its deletion destroys.
     DataDestroyed(String),
+    /// With what the operator has reported.
+    CleanupBegun(String),
     FinalizerMayErase(String),
     FinalizerUnknown(String),
     Lacks(Prerequisite, Vec<Key>),

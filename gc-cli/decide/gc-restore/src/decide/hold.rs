@@ -13,6 +13,7 @@ use gc_loss::{Class, Rule};
 use serde_json::Value;
 
 use crate::decide::access::{Grant, pod_of};
+use crate::decide::cleanup;
 use crate::decide::findings::{Blocker, HoldFinding, Stake};
 use crate::decide::mentions::mentions;
 use crate::key::{Key, NAMESPACE, is_custom};
@@ -47,6 +48,8 @@ pub struct Hold {
     pub finalizers: Vec<String>,
     /// What these destroy, as far as that is known.
     pub stake: Option<String>,
+    /// What its controller has written into the status since the deletion began.
+    pub cleanup: Option<String>,
     /// The workloads, bindings and needed objects that are not restored because of it.
     pub held: BTreeSet<Key>,
     /// Those that are restored all the same, because the user has named them.
@@ -106,7 +109,8 @@ pub(crate) fn holds(
         let is_saved = archive.find(&key).is_some() || archive.unselected.contains(&key);
         let stake = stake(json).map(|stake| stake.to_string());
         let obstacle = obstacle.map(|obstacle| obstacle.to_string());
-        holds.push(Hold { object: key, is_saved, finalizers, stake, held, started, obstacle });
+        let cleanup = cleanup::report(json, archive.item(&key).map(|item| &item.object));
+        holds.push(Hold { object: key, is_saved, finalizers, stake, cleanup, held, started, obstacle });
     }
     holds
 }

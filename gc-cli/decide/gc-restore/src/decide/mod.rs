@@ -2,6 +2,7 @@
 //! so a second run continues an interrupted one.
 
 pub(crate) mod access;
+pub(crate) mod cleanup;
 mod compare;
 mod completion;
 pub(crate) mod creation;

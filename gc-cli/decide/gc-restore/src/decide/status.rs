@@ -6,6 +6,7 @@ use gc_api::json::{items, text};
 use gc_loss::{Class, Rule};
 use serde_json::Value;
 
+use crate::decide::cleanup;
 use crate::decide::field_managers::PATCH_MANAGER;
 use crate::decide::findings::{Findings, ObjectFinding, Omission, StatusFinding};
 use crate::key::{CLAIM, DEFINITION, Key, SERVICE, VOLUME, is_custom};
@@ -167,6 +168,9 @@ fn outside_loss(view: &View<'_>, item: &Item) -> Option<ObjectFinding> {
         |rule: &Rule| matches!(rule.class, Class::Database | Class::Volume) && view.has_data(&item.key);
     if let Some(rule) = Rule::in_force(&item.object).find(|rule| rule.class.is_data() && !is_on_disks(rule)) {
         return Some(ObjectFinding::DataDestroyed(rule.destroys.into()));
+    }
+    if let Some(report) = cleanup::report_in_saved(&item.object) {
+        return Some(ObjectFinding::CleanupBegun(report));
     }
     // The files of a second `undo` lack the claims that are back.
     let mut claims = view.order.receivers.get(&item.key).into_iter().flatten();

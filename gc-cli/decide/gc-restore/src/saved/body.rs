@@ -20,6 +20,9 @@ pub(crate) const FROM_TEMPLATE: &str = "kubectl-gc/from-template";
 /// sent.
 pub(crate) const REPLACED: &str = "kubectl-gc/replaced";
 
+/// On a saved copy: what the operator wrote into the status after the deletion began. It is never sent.
+pub(crate) const CLEANUP_BEGUN: &str = "kubectl-gc/cleanup-begun";
+
 /// On the snapshot of a safe point and its content: the name of the volume that stays retained while either exists.
 pub(crate) const GUARDED_VOLUME: &str = "kubectl-gc/volume";
 
@@ -77,6 +80,7 @@ pub(crate) fn fresh(key: &Key, object: &Value) -> Value {
             RECEIVER,
             POSTPONED,
             REPLACED,
+            CLEANUP_BEGUN,
             FROM_SNAPSHOT,
             FROM_TEMPLATE,
             keys::PRECAUTION,

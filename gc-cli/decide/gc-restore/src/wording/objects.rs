@@ -60,6 +60,7 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
                 "only the object comes back; unless its clean-up was skipped, its deletion destroys {what}"
             ),
         ),
+        ObjectFinding::CleanupBegun(report) => cleanup_begun(report),
         ObjectFinding::FinalizerMayErase(finalizer) => finalizer_may_erase(finalizer),
         ObjectFinding::FinalizerUnknown(finalizer) => finalizer_unknown(finalizer),
         ObjectFinding::Lacks(prerequisite, keys) => lacks(*prerequisite, &list(keys)),
@@ -100,6 +101,14 @@ pub(super) fn object(finding: &ObjectFinding) -> Remark {
             Remark::routine(Reason::Amended, format!("the cluster has {verb} {}", list(fields)))
         }
     }
+}
+
+fn cleanup_begun(report: &str) -> Remark {
+    let message = format!(
+        "its operator reported {report:?} after the deletion began, and may have deleted data; a restore does not take \
+         that back, whatever the restored status says; check the data"
+    );
+    Remark::warning(Reason::FinalizerUnknown, message)
 }
 
 fn finalizer_may_erase(finalizer: &str) -> Remark {

@@ -5,7 +5,7 @@ use gc_api::{ObjectExt, ObjectId};
 use serde_json::Value;
 
 use super::clues::Clues;
-use super::identify::is_helper;
+use super::identify::{Examiner, is_helper};
 use super::judge::Judge;
 use super::lease;
 use super::permissions::{Grant, Permissions};
@@ -13,10 +13,12 @@ use super::workloads::{Workloads, service_account};
 use crate::facts::Facts;
 use crate::finding::{Proof, Standing, State, Unread};
 use crate::signs::writers;
+use crate::time::{PROMPT_S, REACTION_S};
 
 /// The standing, and whether it is certain.
 pub(super) fn standing(
     judge: &Judge<'_>,
+    examiner: &Examiner<'_>,
     workloads: &Workloads<'_>,
     finalizer: &str,
     object: &Value,
@@ -65,15 +67,30 @@ pub(super) fn standing(
         judge.access.map(|(_, it)| other_users(facts, clues, &workloads.all, it)).unwrap_or_default();
     let has_left = left.is_some();
     absent = left.into_iter().fold(absent, Proof::and);
+    let may_run_outside = clues.entry.is_some_and(|it| it.may_run_outside());
     match (find(&clues.own_leases, false).or_else(|| find(related, false)), other) {
         (Some(expired), _) => (Standing::new(State::Gone, absent.and(expired)), true),
-        _ if clues.entry.is_some_and(|it| it.may_run_outside()) && !has_left => {
-            unknown(absent.but(Proof::MayRunOutside))
+        (None, None)
+            if !has_left
+                && (may_run_outside || !is_expected)
+                && let Some(workload) = deleted_with(facts, examiner, object) =>
+        {
+            (Standing::new(State::Gone, absent.and(Proof::DeletedToo(workload))), false)
         }
+        _ if may_run_outside && !has_left => unknown(absent.but(Proof::MayRunOutside)),
         _ if !is_expected && !has_left => unknown(absent),
         (None, Some(other)) => unknown(absent.but(Proof::MayUpdate(other))),
         (None, None) => (Standing::new(State::Gone, absent), false),
     }
+}
+
+/// A workload that looks like the controller, and that was deleted with `object` or later.
+fn deleted_with(facts: &Facts, examiner: &Examiner<'_>, object: &Value) -> Option<ObjectId> {
+    let deleted_s = object.deleted_s().filter(|it| PROMPT_S <= facts.since(*it))?;
+    let deleted = facts.workloads_deleted_since(deleted_s.saturating_sub(REACTION_S));
+    let proven = deleted.iter().find(|workload| examiner.prove(workload).is_some());
+    let found = proven.or_else(|| deleted.iter().find(|workload| examiner.suspect(workload).is_some()));
+    found.map(|workload| ObjectId::of(workload))
 }
 
 /// A workload or a pod that has the role of the controller but another name, and a binding of that role that nothing

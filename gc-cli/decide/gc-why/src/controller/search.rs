@@ -205,7 +205,8 @@ fn in_cluster(facts: &Facts, finalizer: &str, object: &Value, controller: &mut C
         controller.workloads = likeliest.iter().map(|it| ObjectId::of(it.1)).collect();
         controller.access = suspects.first().map(|it| access(it.1, permissions.as_ref())).unwrap_or_default();
         controller.candidates = suspects.into_iter().map(|it| it.0).collect();
-        let (standing, is_certain) = absent::standing(&judge, &workloads, finalizer, object, best.is_some());
+        let (standing, is_certain) =
+            absent::standing(&judge, &examiner, &workloads, finalizer, object, best.is_some());
         (controller.standing, controller.is_certain) =
             (standing, is_certain && controller.workloads.is_empty());
         // An uninstalled controller has often just written to an object that is not terminating yet.

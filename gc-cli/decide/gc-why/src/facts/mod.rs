@@ -53,6 +53,8 @@ pub struct Facts {
     pub(crate) daemon_holds: Vec<HeldWithData>,
     #[serde(skip)]
     pub(crate) has_full_lease: Cell<bool>,
+    #[serde(skip)]
+    seeks_workloads_since_s: Cell<Option<i64>>,
     /// False for a snapshot that has only the facts about whole groups, and not those about each object.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) covers_each_object: bool,
@@ -154,6 +156,21 @@ impl Facts {
     /// Whether a diagnosis has looked for holds in a Lease that is full, so that it may have missed some.
     pub fn has_full_lease(&self) -> bool {
         self.has_full_lease.get()
+    }
+
+    /// If a diagnosis has found no workload for a controller, the time from which on a deleted one could be it. A search
+    /// of the past is slow, so the caller decides whether to answer [`Question::DeletedWorkloads`] and to diagnose again.
+    pub fn seeks_workloads_since_s(&self) -> Option<i64> {
+        self.seeks_workloads_since_s.get()
+    }
+
+    /// The workloads that are known to have been deleted at or after `time_s`.
+    pub(crate) fn workloads_deleted_since(&self, time_s: i64) -> Vec<&Value> {
+        self.seeks_workloads_since_s.update(|earlier| Some(earlier.map_or(time_s, |it| it.min(time_s))));
+        let Some(Answer::Objects(all)) = self.answers.get(&Question::DeletedWorkloads) else {
+            return Vec::new();
+        };
+        all.iter().filter(|workload| Some(time_s) <= workload.deleted_s()).collect()
     }
 
     /// Stores the holds that gc-daemon itself names. They complete those of its Lease.

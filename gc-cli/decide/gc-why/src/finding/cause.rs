@@ -78,6 +78,8 @@ pub(crate) enum Cause {
     MayHaveLeftovers,
     /// The kind of this owner is not served.
     UnservedOwner(ObjectId),
+    /// The objects are cluster-scoped, and the kind of this owner is namespaced.
+    OwnerOutOfScope(ObjectId),
     /// Claims keep a StatefulSet from creating these pods: now, or when it is scaled up.
     StaleClaims {
         set: ObjectId,

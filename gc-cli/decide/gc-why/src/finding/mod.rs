@@ -2,6 +2,7 @@
 
 mod candidate;
 mod cause;
+mod doubt;
 mod evidence;
 mod price;
 mod request;

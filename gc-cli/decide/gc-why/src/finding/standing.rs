@@ -168,6 +168,8 @@ pub(crate) enum Proof {
     NoWorkloadMayUpdate(String),
     NoSidecar(&'static str),
     MayRunOutside,
+    /// This workload looks like the controller, and was deleted with the object or later.
+    DeletedToo(ObjectId),
     /// This field manager has written to the object so many seconds ago.
     Writes(String, i64),
     /// An event about the object is recent. Its source can be empty.

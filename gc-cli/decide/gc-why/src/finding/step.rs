@@ -33,6 +33,7 @@ pub(crate) enum Step {
     },
     CheckDaemon,
     CheckCollector,
+    CheckCollectorFlag,
     ReadControllerManagerLog,
     /// `may_see_some` is true if the user may list a part of the contents.
     AskSomebody {
@@ -41,6 +42,7 @@ pub(crate) enum Step {
     },
     AskAgain,
     AskAbout(ObjectId),
+    AskAboutOwners(ObjectId),
     TryAgain,
     RepairStorage,
     TryDeletion(ObjectId),

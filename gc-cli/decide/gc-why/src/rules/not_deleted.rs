@@ -45,6 +45,9 @@ pub(crate) fn unexplained(
                 && facts.is_older(failure.time_s("lastTransitionTime").or(finding.since_s), LASTING_S),
         );
     }
+    if finalizer == FOREGROUND_FINALIZER && facts.is_older(finding.since_s, LASTING_S) {
+        finding.doubt_collector();
+    }
     match facts.is_older(finding.since_s, LASTING_S) {
         true => finding.advise(Step::TryDeletion(ObjectId::of(first))),
         false if failure.is_none() => finding.advise(Step::WaitOrTryDeletion(ObjectId::of(first))),

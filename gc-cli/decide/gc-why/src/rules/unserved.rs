@@ -1,9 +1,10 @@
-//! Owner references to kinds that the API server does not serve.
+//! Owner references that the garbage collector cannot look up, most often because their kind is not served.
 
 use gc_api::json::Json;
 use gc_api::{FOREGROUND_FINALIZER, ObjectExt, ObjectId};
 use serde_json::Value;
 
+use crate::Outlook;
 use crate::case::{End, Living};
 use crate::facts::{Answer, Facts, Question, Reason};
 use crate::finding::{Cause, Destruction, Evidence, Finding, Price, Step, When, stuck_if};
@@ -22,8 +23,35 @@ pub(super) fn blocking(End { facts, group, sample, .. }: &End<'_>) -> Vec<Findin
             let parent = chain.first().filter(|parent| parent.uid == owner.uid);
             findings.push(finding(facts, object, owner, parent.or(similar.as_ref())));
         }
+        findings.extend(chain.first().and_then(|parent| out_of_scope(facts, object, parent)));
     }
     findings
+}
+
+/// A cluster-scoped dependent of `parent` that names an owner of a namespaced kind.
+fn out_of_scope(facts: &Facts, object: &Value, parent: &ObjectId) -> Option<Finding> {
+    let id = ObjectId::of(object);
+    let is_namespaced = |id: &ObjectId| facts.kind_of(id).is_some_and(|kind| kind.namespaced);
+    let owners = object.owners().iter().map(|reference| {
+        let [api_version, kind, name, uid] =
+            ["apiVersion", "kind", "name", "uid"].map(|it| reference.text(it));
+        ObjectId::new(api_version, kind, "", name, uid)
+    });
+    let (index, owner) =
+        owners.enumerate().find(|(_, owner)| id.namespace.is_empty() && is_namespaced(owner))?;
+    let meant = (owner.uid == parent.uid && !is_namespaced(parent)).then(|| parent.clone());
+
+    let mut finding = Finding::new(Cause::OwnerOutOfScope(owner.clone()), vec![id.clone()]);
+    finding.outlook = Outlook::Stuck;
+    finding.note(Evidence::Unserved { is_version: false, meant: meant.clone() });
+    if let Some(meant) = meant {
+        finding.prices.push(Price::known(When::KindCorrected, Destruction::Object));
+        finding.advise(Step::CorrectReference { object: id, index, uid: owner.uid, meant });
+    } else {
+        finding.advise(Step::AskAboutOwners(id));
+        finding.advise(Step::StopWaiting(parent.clone()));
+    }
+    Some(finding)
 }
 
 /// The references of an object that look like mistakes.

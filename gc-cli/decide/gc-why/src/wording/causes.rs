@@ -108,6 +108,10 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
             "An owner reference of {objects} has the kind {} in {}, which is not served",
             owner.kind, owner.api_version
         ),
+        Cause::OwnerOutOfScope(owner) => format!(
+            "An owner reference of {objects} has the kind {}, but a cluster-scoped object cannot have an owner in a namespace",
+            owner.kind
+        ),
         Cause::StaleClaims { set, pods, is_now: true } => {
             format!("{} cannot create {}", view.name(set), view.names(pods, 0))
         }
@@ -147,7 +151,7 @@ pub(super) fn name(cause: &Cause) -> &'static str {
         Cause::Task(..) => "Hook",
         Cause::Held(_) => "Held",
         Cause::Protected { .. } => "Protected",
-        Cause::InvalidOwner => "InvalidOwner",
+        Cause::InvalidOwner | Cause::OwnerOutOfScope(_) => "InvalidOwner",
         Cause::LeftBehind => "LeftBehind",
         Cause::UnservedOwner(_) => "UnservedOwner",
         Cause::StaleClaims { is_now: true, .. } | Cause::OverlookedPod(_) => "StaleClaim",

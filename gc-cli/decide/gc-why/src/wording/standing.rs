@@ -173,6 +173,7 @@ pub(super) fn proof(it: &Proof) -> String {
         Proof::NoWorkloadNamed(name) => format!("no workload is named {name}"),
         Proof::NoWorkloadMayUpdate(resource) => format!("no controller has a role that names {resource}"),
         Proof::NoSidecar(container) => format!("no workload of this driver has a container csi-{container}"),
+        Proof::DeletedToo(id) => format!("{}, which looks like its workload, was deleted too", name(id)),
         Proof::MayRunOutside => "it can run outside of the cluster".into(),
         Proof::Writes(manager, age_s) => format!("{manager} has written to the object {} ago", age(*age_s)),
         Proof::Reports { source, age_s } => {

@@ -77,6 +77,11 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
             command::on_each("gc preview delete", &objects[..objects.len().min(10)]),
         ),
         Step::CheckCollector => Fix.says("if it stays, check that a garbage collector runs: kube-controller-manager or gc-daemon"),
+        Step::CheckCollectorFlag => Fix.runs(
+            "if it stays, and you run the control plane, look for -garbage-collector-controller in --controllers; \
+             if it is there, start gc-daemon or remove that entry",
+            Command::kubectl("describe pods -n kube-system -l component=kube-controller-manager"),
+        ),
         Step::CheckDaemon => Fix.says("check that gc-daemon runs, because it has not renewed its Lease"),
         Step::CheckControllerManager { alternative: None } => Fix.says("check that kube-controller-manager runs"),
         Step::CheckControllerManager { alternative: Some(name) } => Fix.says(format!(
@@ -94,6 +99,7 @@ pub(super) fn rows(view: &View, step: &Step) -> Vec<Row> {
         )),
         Step::AskAgain => Fix.says("ask again when they are terminating"),
         Step::AskAbout(object) => on("if you mean that one, ask with its API group", "gc why", object),
+        Step::AskAboutOwners(object) => on("see the state of all its owners", "gc why", object),
         Step::TryAgain => Fix.says("try again; if the error stays, repair the program that serves them"),
         Step::RepairStorage => Fix.says(
             "if it is encrypted, give all API servers its key again, in their EncryptionConfiguration or KMS; otherwise an \

@@ -1,14 +1,17 @@
 //! The controller says nothing, or nothing new.
 
 use gc_api::json::Json;
-use gc_api::{CLAIM_FINALIZER, FOREGROUND_FINALIZER, ObjectExt, ObjectId, VOLUME_FINALIZER, is_built_in};
+use gc_api::{
+    CLAIM_FINALIZER, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, ObjectExt, ObjectId, VOLUME_FINALIZER,
+    is_built_in,
+};
 use gc_volumes::{ClaimRef, Phase, Volume};
 use serde_json::Value;
 
 use crate::Outlook;
 use crate::case::{Case, End};
 use crate::facts::{Answer, Missing, Question};
-use crate::finding::{Evidence, Finding, Proof, Resort, State, Step, stuck_if};
+use crate::finding::{Evidence, Finding, Resort, State, Step, stuck_if};
 use crate::rules::faults;
 use crate::signs::message::Message;
 use crate::signs::references::{self, is_remote};
@@ -34,7 +37,7 @@ pub(crate) fn unused_volume(case: &Case<'_>, finding: &mut Finding) -> Option<Ou
     match case.controller.state() {
         State::Healthy if case.age_s < LASTING_S => finding.advise(Step::WaitOrReadLog),
         State::Healthy => {
-            doubt_lease(finding);
+            finding.doubt_lease();
             touch(case, finding);
         }
         _ => finding.advise(Step::CheckControllerManager { alternative }),
@@ -77,27 +80,6 @@ pub(super) fn has_no_dependents(case: &Case<'_>) -> bool {
         && sample.iter().all(is_alone)
 }
 
-/// One process runs many controllers, and renews its Lease even if one of them hangs or is turned off. So after a long
-/// silence, a Lease alone no longer proves that the controller runs.
-fn doubt_lease(finding: &mut Finding) {
-    for evidence in &mut finding.evidence {
-        if let Evidence::Controller(identity) = evidence
-            && identity.standing.state == State::Healthy
-            && has_only_leases(&identity.standing.proof)
-        {
-            identity.standing.state = State::Unknown;
-            identity.standing.proof = identity.standing.proof.clone().but(Proof::OnlyLease);
-        }
-    }
-}
-
-fn has_only_leases(proof: &Proof) -> bool {
-    match proof {
-        Proof::And(both) => both.iter().all(has_only_leases),
-        _ => matches!(proof, Proof::Lease(_)),
-    }
-}
-
 /// The last rule. Once nothing has changed for long, it says what to check, and gives the last resort.
 pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outlook> {
     let Case { facts, controller, .. } = case;
@@ -132,7 +114,10 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
             finding.note(Evidence::Unchanged(since_s.max(last_s.unwrap_or(since_s))));
         }
         false if workload.is_some() => finding.note(Evidence::NoReaction),
-        false => doubt_lease(finding),
+        false if [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&case.finalizer) => {
+            finding.doubt_collector()
+        }
+        false => finding.doubt_lease(),
         true => {}
     }
     let adder = case.end.sample.first().and_then(|it| writers::adder(it, case.finalizer));
@@ -149,7 +134,9 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
     }
     // The table knows the usual cause, which is only a guess, and no use once the controller names another.
     if is_alone {
-        finding.advise(Step::CheckCollector);
+        if !finding.steps.contains(&Step::CheckCollectorFlag) {
+            finding.advise(Step::CheckCollector);
+        }
     } else if !said.iter().any(|it| is_failure(&it.text) || it.is_about_others()) {
         finding.advise_all(controller.entry.and_then(|it| it.check()).map(Step::Hint).as_slice());
     }
