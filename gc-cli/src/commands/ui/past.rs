@@ -182,11 +182,11 @@ impl<'a> Page<'a> {
         })
     }
 
-    /// Whether the row is confined to `namespace`, but has a cluster-scoped root, such as a CRD, that has taken objects of
-    /// other namespaces along. `undo -n` would not offer its objects, because they cannot come back without that root.
+    /// Whether the row is confined to `namespace`, but has a CRD that has taken objects of other namespaces along.
+    /// `undo -n` would not offer the row's objects, because they cannot come back without their CRD.
     fn exceeds(&self, row: &Deletion<'a>, namespace: &str) -> bool {
         let is_foreign = |member: &&Record| !["", namespace].contains(&member.home());
         let reaches_others = |root: &&Record| self.account.cascade(root).iter().any(is_foreign);
-        !namespace.is_empty() && row.roots.iter().filter(|root| root.home().is_empty()).any(reaches_others)
+        !namespace.is_empty() && row.roots.iter().filter(|root| root.is_definition()).any(reaches_others)
     }
 }
