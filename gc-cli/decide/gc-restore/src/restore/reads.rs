@@ -172,7 +172,7 @@ pub(super) fn roles(api: &Api, namespaces: &BTreeSet<String>) -> Roles {
         match listed {
             Some(listed) => roles.objects.extend(listed),
             None if resource.namespaced => {
-                places.extend(namespaces.iter().map(|namespace| (resource, namespace)))
+                places.extend(namespaces.iter().map(|namespace| (resource, namespace)));
             }
             None => {}
         }

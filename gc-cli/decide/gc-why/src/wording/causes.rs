@@ -1,5 +1,6 @@
 //! The title of each cause, and its name in JSON.
 
+use gc_api::ObjectId;
 use gc_core::cascades::CascadeCause;
 
 use super::names::only;
@@ -104,14 +105,8 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
         }
         Cause::LeftBehind => format!("Left in the missing namespace: {objects}"),
         Cause::MayHaveLeftovers => format!("It is unknown whether objects are left in {objects}"),
-        Cause::UnservedOwner(owner) => format!(
-            "An owner reference of {objects} has the kind {} in {}, which is not served",
-            owner.kind, owner.api_version
-        ),
-        Cause::OwnerOutOfScope(owner) => format!(
-            "An owner reference of {objects} has the kind {}, but a cluster-scoped object cannot have an owner in a namespace",
-            owner.kind
-        ),
+        Cause::UnservedOwner(owner) => unserved_owner(objects, owner),
+        Cause::OwnerOutOfScope(owner) => owner_out_of_scope(objects, owner),
         Cause::StaleClaims { set, pods, is_now: true } => {
             format!("{} cannot create {}", view.name(set), view.names(pods, 0))
         }
@@ -123,6 +118,17 @@ pub(super) fn title(view: &View, cause: &Cause, objects: &str) -> String {
         Cause::UnlabelledVolume => format!("Not protected: {objects}"),
         Cause::Namesake => format!("Another kind has the same name, and {objects} is terminating"),
     }
+}
+
+fn unserved_owner(objects: &str, ObjectId { kind, api_version, .. }: &ObjectId) -> String {
+    format!("An owner reference of {objects} has the kind {kind} in {api_version}, which is not served")
+}
+
+fn owner_out_of_scope(objects: &str, ObjectId { kind, .. }: &ObjectId) -> String {
+    format!(
+        "An owner reference of {objects} has the kind {kind}, but a cluster-scoped object cannot have an owner in a \
+         namespace"
+    )
 }
 
 /// These names are released.

@@ -115,7 +115,7 @@ pub(crate) fn unchanged(case: &Case<'_>, finding: &mut Finding) -> Option<Outloo
         }
         false if workload.is_some() => finding.note(Evidence::NoReaction),
         false if [FOREGROUND_FINALIZER, ORPHAN_FINALIZER].contains(&case.finalizer) => {
-            finding.doubt_collector()
+            finding.doubt_collector();
         }
         false => finding.doubt_lease(),
         true => {}
