@@ -84,7 +84,7 @@ impl Session<'_, '_> {
         match found {
             Found::Nothing => return Err(self.explain_not_found(cluster, &sources, out)),
             Found::Chosen => {
-                self.announce(cluster, &sources, &Vec::from_iter(0..self.undo.rows().len()), out)
+                self.announce(cluster, &sources, &Vec::from_iter(0..self.undo.rows().len()), out);
             }
             Found::Ambiguous => self.secure_all_and_choose(cluster, &sources, out)?,
         }
