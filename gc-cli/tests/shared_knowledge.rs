@@ -5,7 +5,7 @@ use std::{fs, thread};
 
 use gc_cli::Terminal;
 use gc_tests::http::Front;
-use gc_tests::sim::{Effect, FaultRule};
+use gc_tests::sim::{Effect, FaultRule, Timestamp};
 use serde_json::{Value, json};
 
 use crate::world::{apply, kubeconfig, run, start};
@@ -48,6 +48,29 @@ fn x1_controller_is_sought_among_deleted_workloads() {
 
     let output = run(&deleted_together("other-operator"), "why cm/a").0;
     assert!(!output.contains("is stuck") && !output.contains("other-operator"), "{output}");
+}
+
+#[test]
+fn x1_later_workload_is_not_taken_for_the_controller() {
+    let (front, _) = start("cm/a @shop finalizers=[tidewater.example.com/cleanup] deleting");
+    front.with(|server| {
+        apply(server, Timestamp::now(), "operator tidewater-operator @shop");
+        apply(server, Timestamp::now(), "delete deployments.apps/tidewater-operator @shop");
+    });
+    let output = run(&front, "why cm/a").0;
+    assert!(!output.contains("tidewater-operator"), "{output}");
+}
+
+#[test]
+fn x1_namespaced_owner_names_its_cluster_scoped_dependent() {
+    let (front, then) = start("cm/owner @shop finalizers=[foreground] deleting\npv/disk");
+    front.with(|server| {
+        let uid = &server.object("configmaps", "shop", "owner").unwrap()["metadata"]["uid"];
+        let reference =
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid, "blockOwnerDeletion": true});
+        apply(server, then, &format!("patch pv/disk {}", json!({"metadata": {"ownerReferences": [reference]}})));
+    });
+    assert_has(&run(&front, "why cm/owner").0, &["is stuck", "persistentvolume/disk has the kind ConfigMap"]);
 }
 
 /// The search of the past can do without some of its requests.
@@ -122,7 +145,7 @@ fn lint_explains_an_export_once() {
     export.extend((0..30).map(|number| config_map(&format!("part-{number}"), "owner")));
     let output = on_one_line(&run_with_file("", "lint", &export));
     assert_eq!(output.matches("GC101").count(), 1, "{output}");
-    assert_has(&output, &["a new UID", "would delete them", "kubectl gc restore", "exit status 2"]);
+    assert_has(&output, &["a new UID", "would delete each", "kubectl gc restore", "exit status 2"]);
     assert_eq!(run_with_file("", "lint -o json", &export).matches("GC101").count(), 30);
 }
 

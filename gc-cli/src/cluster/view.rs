@@ -155,6 +155,25 @@ impl ClusterView {
         }
     }
 
+    /// A cluster-scoped object must not have a namespaced owner, but if it names one, it blocks that owner's foreground
+    /// deletion for ever. So such objects are listed if nothing in the namespace explains why an owner waits.
+    pub(crate) fn list_cluster_scoped_dependents(&mut self) {
+        let is_unexplained = |node: gc_graph::Node<'_>| {
+            node.is_in_foreground_deletion() && !node.namespace().is_empty() && !node.is_blocked()
+        };
+        if self.listed.contains(&Scope::Cluster) || !self.inventory.graph().nodes().any(is_unexplained) {
+            return;
+        }
+        let resources = self.discovery.resources.iter().filter(|it| it.is_searched() && !it.namespaced);
+        let scopes = resources.map(|resource| Scope::Resource(resource.to_string()));
+        let scopes = scopes.filter(|scope| !self.listed.contains(scope)).collect();
+        // A tenant may list none of them, and that is no gap in an answer about a namespace.
+        let before = self.gaps.remove(Gap::is_forbidden);
+        self.list(scopes);
+        self.gaps.remove(Gap::is_forbidden);
+        self.gaps.extend(before);
+    }
+
     /// Returns false, and records nothing, if the user may not list everything.
     fn list_cluster_if_allowed(&mut self) -> bool {
         let before = self.gaps.remove(Gap::is_forbidden);

@@ -135,7 +135,8 @@ fn explain_export(mistakes: &[&Mistake], out: &mut Report<'_>) {
         "",
         &format!(
             "GC101: These objects name an owner that is in the input, but not in the cluster: {}. kubectl apply gives \
-             each owner a new UID, so the garbage collector would delete them. To create them with corrected \
+             each owner a new UID, so the garbage collector would delete each of them that has no other owner. \
+             To create them with corrected \
              references, use {} -f instead.",
             out.style.list(&names),
             out.style.renderer.line(&Command::plugin("restore")),

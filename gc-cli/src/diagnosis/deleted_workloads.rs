@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gc_api::{ApiResource, ObjectExt};
-use gc_undo::{Noted, Selection, Wanted};
+use gc_undo::{Noted, Period, Selection, Wanted};
 use serde_json::{Value, json};
 
 use crate::cluster::connection::Connection;
@@ -13,8 +13,8 @@ use crate::output::json::time;
 use crate::output::style::Style;
 use crate::past::{self, Sources, journal};
 
-/// A workload, and the latest time at which it can have been deleted.
-type Deleted = (Value, i64);
+/// A workload, and when it was deleted.
+type Deleted = (Value, Period);
 
 /// The answer to [`gc_why::Question::DeletedWorkloads`], from the sources of `kubectl gc deleted`.
 pub(super) fn deleted_workloads(
@@ -37,8 +37,9 @@ pub(super) fn deleted_workloads(
         }
     };
     let by_uid = BTreeMap::from_iter(found.into_iter().map(|it| (it.0.uid().to_owned(), it)));
-    let with_time = |(mut object, time_s): Deleted| {
-        object["metadata"]["deletionTimestamp"] = json!(time(time_s));
+    let with_time = |(mut object, Period { earliest_s, latest_s }): Deleted| {
+        object["metadata"]["deletionTimestamp"] = json!(time(latest_s));
+        object["metadata"]["deletionGracePeriodSeconds"] = json!(latest_s - earliest_s);
         object
     };
     by_uid.into_values().map(with_time).collect()
@@ -53,7 +54,10 @@ fn in_journal(cluster: &Cluster, daemon: &Daemon, resources: &[&ApiResource], si
         entries
     };
     let entries = map_in_parallel(resources.to_vec(), read).into_iter().flatten();
-    entries.map(|Noted { object, time_s, .. }| (object, time_s)).collect()
+    let with_period = |Noted { object, time_s, is_exact, .. }| {
+        (object, Period { earliest_s: if is_exact { time_s } else { 0 }, latest_s: time_s })
+    };
+    entries.map(with_period).collect()
 }
 
 /// The whole objects that the API server or the trash still has.
@@ -81,7 +85,7 @@ fn in_history(
     }
     let deleted = history.found.records.values().filter(|it| it.deleted_by.is_some());
     let selected = deleted.filter(|record| history.selection.selects(record));
-    selected.filter_map(|record| Some((record.object()?, history.period(record).latest_s))).collect()
+    selected.filter_map(|record| Some((record.object()?, history.period(record)))).collect()
 }
 
 fn note_failure(cluster: &Cluster, cause: String) {

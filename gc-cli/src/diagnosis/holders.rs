@@ -64,6 +64,9 @@ fn list(cluster: &mut ClusterView, target: &Uid) {
         }
         cluster.list_holders(std::slice::from_ref(target));
     }
+    if cluster.remaining.watched.is_empty() {
+        cluster.list_cluster_scoped_dependents();
+    }
 }
 
 /// Counts the objects in `found`, plus those that gc-daemon counted for the same cause but did not name.

@@ -50,7 +50,7 @@ impl Holds {
             out.tell(&format!(
                 "Held back: {}. A deletion that is under way may only be waiting for it, {}.",
                 names(&controllers),
-                if has_begun { "but its cleanup has begun" } else { "and can still be stopped" }
+                if has_begun { "but may already have done damage" } else { "and can still be stopped" }
             ));
         }
         let shown = held.len().min(style.shown_max().max(HOLDS_MAX));
@@ -82,8 +82,8 @@ fn explain_hold(hold: &Hold, out: &mut Report<'_>) {
     out.tell(&danger(hold));
     if let Some(report) = &hold.cleanup {
         out.tell(&format!(
-            "Since the deletion began, its controller has reported {report:?}. A restore does not bring back what that \
-             has deleted."
+            "Since the deletion began, its controller has reported {report:?}. If it has deleted data, a restore \
+             does not bring that back."
         ));
     }
     if let Some(obstacle) = &hold.obstacle {

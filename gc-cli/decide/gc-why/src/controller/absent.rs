@@ -84,10 +84,10 @@ pub(super) fn standing(
     }
 }
 
-/// A workload that looks like the controller, and that was deleted with `object` or later.
+/// A workload that looks like the controller, and that was deleted together with `object`.
 fn deleted_with(facts: &Facts, examiner: &Examiner<'_>, object: &Value) -> Option<ObjectId> {
     let deleted_s = object.deleted_s().filter(|it| PROMPT_S <= facts.since(*it))?;
-    let deleted = facts.workloads_deleted_since(deleted_s.saturating_sub(REACTION_S));
+    let deleted = facts.workloads_deleted_around(deleted_s, REACTION_S);
     let proven = deleted.iter().find(|workload| examiner.prove(workload).is_some());
     let found = proven.or_else(|| deleted.iter().find(|workload| examiner.suspect(workload).is_some()));
     found.map(|workload| ObjectId::of(workload))

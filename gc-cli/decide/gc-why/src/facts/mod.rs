@@ -164,13 +164,19 @@ impl Facts {
         self.seeks_workloads_since_s.get()
     }
 
-    /// The workloads that are known to have been deleted at or after `time_s`.
-    pub(crate) fn workloads_deleted_since(&self, time_s: i64) -> Vec<&Value> {
-        self.seeks_workloads_since_s.update(|earlier| Some(earlier.map_or(time_s, |it| it.min(time_s))));
+    /// The workloads that existed at `time_s`, and can have been deleted within `margin_s` of that time.
+    pub(crate) fn workloads_deleted_around(&self, time_s: i64, margin_s: i64) -> Vec<&Value> {
+        let (from_s, to_s) = (time_s.saturating_sub(margin_s), time_s.saturating_add(margin_s));
+        self.seeks_workloads_since_s.update(|earlier| Some(earlier.map_or(from_s, |it| it.min(from_s))));
         let Some(Answer::Objects(all)) = self.answers.get(&Question::DeletedWorkloads) else {
             return Vec::new();
         };
-        all.iter().filter(|workload| Some(time_s) <= workload.deleted_s()).collect()
+        let fits = |workload: &&Value| {
+            workload.created_s().is_none_or(|created_s| created_s <= time_s)
+                && workload.deleted_s().is_some_and(|earliest_s| earliest_s <= to_s)
+                && workload.grace_end_s().is_some_and(|latest_s| latest_s >= from_s)
+        };
+        all.iter().filter(fits).collect()
     }
 
     /// Stores the holds that gc-daemon itself names. They complete those of its Lease.

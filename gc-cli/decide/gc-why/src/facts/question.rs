@@ -46,8 +46,9 @@ pub enum Question {
     Collected(Vec<ObjectId>),
     /// What is left in this namespace, which does not exist. The answer is [`Answer::Leftovers`].
     Leftovers(String),
-    /// The Deployments, StatefulSets and DaemonSets that were deleted. The answer is [`Answer::Objects`], each with the
-    /// latest possible time as its `deletionTimestamp`. Never open: see [`crate::Facts::seeks_workloads_since_s`].
+    /// The Deployments, StatefulSets and DaemonSets that were deleted. The answer is [`Answer::Objects`]. Each was
+    /// deleted within the `deletionGracePeriodSeconds` before its `deletionTimestamp`, because most times are estimates.
+    /// This question is never open; see [`crate::Facts::seeks_workloads_since_s`].
     DeletedWorkloads,
 }
 

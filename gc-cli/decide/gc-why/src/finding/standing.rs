@@ -168,7 +168,7 @@ pub(crate) enum Proof {
     NoWorkloadMayUpdate(String),
     NoSidecar(&'static str),
     MayRunOutside,
-    /// This workload looks like the controller, and was deleted with the object or later.
+    /// This workload looks like the controller, and was deleted together with the object.
     DeletedToo(ObjectId),
     /// This field manager has written to the object so many seconds ago.
     Writes(String, i64),
