@@ -1,7 +1,7 @@
-# docs/guide.md describes how to install and remove this chart.
+# docs/helm.md describes how to install and remove this chart.
 #
 # The values in comments decide what is deleted, held or kept. `helm upgrade` fails if it would drop one that the release
-# has: add --reuse-values, or set it. See docs/guide.md#change-a-flag.
+# has: add --reuse-values, or set it. See docs/helm.md#change-a-flag.
 
 image:
   # Required. The chart of a release names the image of that release; docs/install.md#the-image builds your own.
@@ -20,7 +20,7 @@ imagePullSecrets: []
 # it runs. If another key changes, `helm upgrade` replaces the pods.
 config:
   v: 0
-  # Hold deletions until you decide, also intended ones: see docs/holds.md. A new release has no limit; [] removes one.
+  # Hold deletions until you decide, also intended ones: see docs/prevent.md#hold-back-dangerous-deletions. A new release has no limit; [] removes one.
   # cascade-limit: [data, 1000]
   # How long a deletion with the policy Orphan waits for an API that is down, if the owner cannot be recorded; 0 means
   # no limit.
@@ -81,7 +81,7 @@ trash:
   # A new release has no trash.
   # enabled: true
   # The settings in comments show their defaults.
-  # How long a volume outlives its claim: see docs/volumes.md. This needs Kubernetes 1.30.
+  # How long a volume outlives its claim: see docs/trash.md#which-disks-are-kept. This needs Kubernetes 1.30.
   # keepVolumesFor: 24h
   # By default, volumes are kept only where gc-daemon has evidence that no later volume can get their storage.
   # If you name storage classes, only those are kept, also without evidence. Name no class whose storage is used again.
@@ -95,7 +95,7 @@ trash:
   # The namespace of the Secret with the key. kube-system cannot be deleted.
   # keyNamespace: kube-system
 
-# Refuse to delete objects with the label gc-daemon/protected=true, whoever asks: see docs/protection.md. It is also
+# Refuse to delete objects with the label gc-daemon/protected=true, whoever asks: see docs/prevent.md#protect-objects-with-a-label. It is also
 # enforced if dryRun is true. Enable it in only one release. Helm never removes the policy.
 protection:
   enabled: false

@@ -58,6 +58,6 @@ The chart does not keep such a value by itself, because it would lose those that
 {{- if not (hasKey $parent (last $keys)) }}{{ $dropped = append $dropped (printf "%s=%s" $path (toJson $value)) }}{{ end }}
 {{- end }}
 {{- if $dropped }}
-{{- fail (printf "this upgrade would drop values that decide what is deleted or kept; to keep them, use --reuse-values, and if that is not enough, add --set-json '%s'; to turn one off, see docs/guide.md#change-a-flag" (join "," $dropped)) }}
+{{- fail (printf "this upgrade would drop values that decide what is deleted or kept; to keep them, use --reuse-values, and if that is not enough, add --set-json '%s'; to turn one off, see docs/helm.md#change-a-flag" (join "," $dropped)) }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-//! A namespace has the StatefulSets `db` and `queue`. The user takes only `db` back, as docs/rescue.md says, and then
+//! A namespace has the StatefulSets `db` and `queue`. The user takes only `db` back, as docs/undo.md says, and then
 //! wants its rescued disks again.
 
 use gc_api::json::{Json, text};

@@ -87,7 +87,7 @@ fn images(server: &ApiServer) -> Vec<String> {
     images
 }
 
-/// Leaves out what docs/dev/corner-cases.md says that a restore changes.
+/// Leaves out what gc-cli/decide/gc-restore/RULES.md says that a restore changes.
 fn comparable(object: &Value) -> Value {
     let mut annotations = object["metadata"]["annotations"].as_object().cloned().unwrap_or_default();
     // A claim keeps the marks of the rescue for as long as that lasts.

@@ -226,7 +226,7 @@ impl User {
         self.shell.with(|world, server| world.apply_again(server));
     }
 
-    /// As docs/accident.md says, an administrator retains the volumes first, and gets the file afterwards.
+    /// As docs/undo.md says, an administrator retains the volumes first, and gets the file afterwards.
     pub fn try_as_tenant(&mut self) {
         self.shell.story += "$ kubectl patch pv; as a tenant:\n";
         self.shell.with(|world, server| {

@@ -375,7 +375,7 @@ pub struct Flags {
     /// Record the inputs of gc-daemon's decisions in this directory, for debugging.
     ///
     /// `gc-daemon replay DIR` repeats the decisions on any machine. A recording has metadata of all objects, and some
-    /// other fields of Jobs and namespaces; see docs/recording.md. It takes up to 640 MiB, or more with over 200,000
+    /// other fields of Jobs and namespaces; see docs/operating.md#report-a-wrong-decision. It takes up to 640 MiB, or more with over 200,000
     /// objects.
     #[arg(long, value_name = "DIR", help_heading = "Operation", value_parser = values::path)]
     pub(crate) record: Option<PathBuf>,

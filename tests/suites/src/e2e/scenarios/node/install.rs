@@ -1,4 +1,4 @@
-//! Installs and removes gc-daemon with the steps of docs/deploy.md.
+//! Installs and removes gc-daemon with the steps of deploy/DETAILS.md.
 
 use std::fs;
 

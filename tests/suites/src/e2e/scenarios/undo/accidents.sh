@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Ten accidents from public reports, rebuilt from their descriptions with stand-ins for the applications. Each is taken
-# back as docs/accident.md says, while an ordinary day goes on. They affect the whole cluster, so one runs at a time.
+# back as docs/undo.md says, while an ordinary day goes on. They affect the whole cluster, so one runs at a time.
 
 # Pods of a pipeline, a rotated Secret, and preview namespaces.
 ordinary_day() {

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# The safe point beside the real snapshot-controller, and "Go back to a snapshot" of docs/rescue.md. The cases check
+# The safe point beside the real snapshot-controller, and "Go back to a snapshot" of docs/undo.md. The cases check
 # the rows on the disks.
 
 define_snapshots() {
