@@ -128,7 +128,7 @@ spec:
         # Invalid on purpose: with a valid tag, the node would pull this name from Docker Hub, where it is not ours.
         image: gc-daemon:{set-your-image}
         # To see what gc-daemon would delete while the built-in garbage collector still runs, add --dry-run.
-        # --cascade-limit holds deletions until you decide, also intended ones: see docs/prevent.md#hold-back-dangerous-deletions.
+        # --cascade-limit holds deletions until you decide, also intended ones: see docs/prevent.md.
         args: ["--secure-port=10263"]
         securityContext:
           allowPrivilegeEscalation: false

@@ -4,7 +4,7 @@
 #   kubectl apply -f deploy/protection.yaml
 #   kubectl label namespace shop gc-daemon/protected=true
 #
-# docs/prevent.md#protect-objects-with-a-label says what the label does not prevent.
+# docs/gaps.md says what the label does not prevent.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

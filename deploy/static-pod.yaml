@@ -1,6 +1,6 @@
 # gc-daemon as a static pod, beside kube-apiserver. For control planes whose components are static pods, as with kubeadm.
 #
-# A static pod cannot use a service account, so it needs a kubeconfig; see docs/node.md and deploy/DETAILS.md. In short:
+# A static pod cannot use a service account, so it needs a kubeconfig; see docs/node.md. In short:
 #
 #   kubectl apply -f deploy/rbac.yaml
 #   install -D -o 65532 -m 0400 KUBECONFIG /etc/kubernetes/gc-daemon.conf
@@ -36,7 +36,7 @@ spec:
   - name: gc-daemon
     # Invalid on purpose: with a valid tag, the node would pull this name from Docker Hub, where it is not ours.
     image: gc-daemon:{set-your-image}
-    # --cascade-limit holds deletions until you decide, also intended ones: see docs/prevent.md#hold-back-dangerous-deletions.
+    # --cascade-limit holds deletions until you decide, also intended ones: see docs/prevent.md.
     args: ["--kubeconfig=/etc/kubernetes/gc-daemon.conf", "--secure-port=10263"]
     volumeMounts:
     - name: kubeconfig

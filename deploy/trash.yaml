@@ -3,7 +3,7 @@
 #   kubectl apply -f deploy/trash.yaml
 #
 # A provisioner destroys a disk when its volume is Released and has the reclaim policy Delete. This denies that phase for
-# the volumes that gc-daemon has marked, and concerns no others. See docs/trash.md#which-disks-are-kept.
+# the volumes that gc-daemon has marked, and concerns no others. See docs/trash.md.
 #
 # With these annotations, Argo CD and Flux do not delete the policy. If they also deploy gc-daemon, give its objects the
 # same annotations: a policy without gc-daemon delays new claims.

@@ -20,7 +20,7 @@ imagePullSecrets: []
 # it runs. If another key changes, `helm upgrade` replaces the pods.
 config:
   v: 0
-  # Hold deletions until you decide, also intended ones: see docs/prevent.md#hold-back-dangerous-deletions. A new release has no limit; [] removes one.
+  # Hold deletions until you decide, also intended ones: see docs/prevent.md. A new release has no limit; [] removes one.
   # cascade-limit: [data, 1000]
   # How long a deletion with the policy Orphan waits for an API that is down, if the owner cannot be recorded; 0 means
   # no limit.
@@ -81,7 +81,7 @@ trash:
   # A new release has no trash.
   # enabled: true
   # The settings in comments show their defaults.
-  # How long a volume outlives its claim: see docs/trash.md#which-disks-are-kept. This needs Kubernetes 1.30.
+  # How long a volume outlives its claim: see docs/trash.md. This needs Kubernetes 1.30.
   # keepVolumesFor: 24h
   # By default, volumes are kept only where gc-daemon has evidence that no later volume can get their storage.
   # If you name storage classes, only those are kept, also without evidence. Name no class whose storage is used again.
@@ -95,7 +95,7 @@ trash:
   # The namespace of the Secret with the key. kube-system cannot be deleted.
   # keyNamespace: kube-system
 
-# Refuse to delete objects with the label gc-daemon/protected=true, whoever asks: see docs/prevent.md#protect-objects-with-a-label. It is also
+# Refuse to delete objects with the label gc-daemon/protected=true, whoever asks: see docs/prevent.md. It is also
 # enforced if dryRun is true. Enable it in only one release. Helm never removes the policy.
 protection:
   enabled: false

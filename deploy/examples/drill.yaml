@@ -1,4 +1,4 @@
-# The application of docs/undo.md#practice: one pod with a small disk of the default storage class.
+# The application of docs/undo.md: one pod with a small disk of the default storage class.
 apiVersion: v1
 kind: Namespace
 metadata:

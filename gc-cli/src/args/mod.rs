@@ -108,7 +108,7 @@ pub(crate) enum Format {
     Text,
     /// Text that names all objects, instead of only the first few.
     Wide,
-    /// JSON for scripts. docs/kubectl-gc.md describes its fields.
+    /// JSON for scripts. gc-cli/JSON.md describes its fields.
     Json,
     /// YAML with the same fields as the JSON output.
     Yaml,

@@ -21,7 +21,7 @@ use crate::output::text::{name, node_name};
 use crate::select::manifests::{self, Manifest};
 use crate::select::selector::{self, select};
 
-/// A mistake in an owner reference. docs/kubectl-gc.md#the-codes-of-lint explains each `code`, whose meaning never changes.
+/// A mistake in an owner reference. docs/kubectl-gc.md explains each `code`, whose meaning never changes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Problem {
     pub(crate) code: &'static str,

@@ -1,4 +1,4 @@
-//! The output for scripts: `-o json`, `-o yaml` and `-o name`. docs/kubectl-gc.md documents the fields, and scripts
+//! The output for scripts: `-o json`, `-o yaml` and `-o name`. gc-cli/JSON.md documents the fields, and scripts
 //! rely on them.
 
 use std::collections::BTreeSet;

@@ -114,6 +114,177 @@ pub struct Flags {
     #[arg(long, value_name = "DURATION", help_heading = "Garbage collection", default_value = "30s", allow_negative_numbers = true, value_parser = values::duration)]
     pub(crate) orphan_wait_limit: Duration,
 
+    /// Log what would be deleted and why, but change nothing.
+    ///
+    /// This also works while another garbage collector runs. Objects that the other one deletes first are not logged.
+    /// The page /status and the end of the log have the verdict: whether others have deleted the same objects.
+    #[arg(
+        long,
+        value_name = "BOOL",
+        help_heading = "Dry run",
+        num_args = 0..=1,
+        default_value = "false",
+        default_missing_value = "true",
+        value_parser = values::boolean
+    )]
+    pub dry_run: bool,
+
+    /// Do a dry run for this time, such as 10m, and exit with a code for its verdict.
+    ///
+    /// 0: others have deleted the same objects. 3: they have not. 4: the verdict is inconclusive. 5: no difference was
+    /// found, but not everything could be compared. While the verdict is inconclusive, the dry run goes on for up to 15
+    /// more seconds.
+    #[arg(long, value_name = "DURATION", help_heading = "Dry run", allow_negative_numbers = true, value_parser = values::duration)]
+    pub dry_run_for: Option<Duration>,
+
+    /// Whether several instances elect a leader: true or false.
+    ///
+    /// Only the leader deletes objects. Another instance takes over when the leader stops. If the leader crashes, the
+    /// other instance first waits for the Lease to expire. Set this flag to false if you run a single instance against
+    /// a test API server.
+    #[arg(
+        long,
+        value_name = "BOOL",
+        help_heading = "Leader election",
+        num_args = 0..=1,
+        default_value = "true",
+        default_missing_value = "true",
+        value_parser = values::boolean
+    )]
+    pub leader_elect: bool,
+
+    /// How long the Lease must go without renewal before another instance takes over.
+    ///
+    /// A Lease stores whole seconds. The duration is rounded up, and is at least a second longer than
+    /// --leader-elect-renew-deadline.
+    #[arg(long, value_name = "DURATION", help_heading = "Leader election", default_value = "15s", allow_negative_numbers = true, value_parser = values::duration)]
+    pub(crate) leader_elect_lease_duration: Duration,
+
+    /// How long the leader continues if it cannot renew the Lease.
+    #[arg(long, value_name = "DURATION", help_heading = "Leader election", default_value = "10s", allow_negative_numbers = true, value_parser = values::duration)]
+    pub(crate) leader_elect_renew_deadline: Duration,
+
+    /// The time between two renewals of the Lease.
+    #[arg(long, value_name = "DURATION", help_heading = "Leader election", default_value = "2s", allow_negative_numbers = true, value_parser = values::duration)]
+    pub(crate) leader_elect_retry_period: Duration,
+
+    /// The name of the Lease.
+    #[arg(long, value_name = "NAME", help_heading = "Leader election", default_value = lease::DEFAULT_NAME, value_parser = values::object_name)]
+    pub(crate) leader_elect_resource_name: String,
+
+    /// The namespace of the Lease.
+    #[arg(long, value_name = "NAME", help_heading = "Leader election", default_value = lease::DEFAULT_NAMESPACE, value_parser = values::namespace_name)]
+    pub(crate) leader_elect_resource_namespace: String,
+
+    /// The maximum number of requests per second, 0.1 to 10000; 0 means no limit.
+    ///
+    /// Usually no limit is needed: the number of requests at the same time is limited, and gc-daemon waits when the API
+    /// server is overloaded.
+    #[arg(long, value_name = "N", help_heading = "Load on the API server", default_value = "0", allow_negative_numbers = true, value_parser = values::qps)]
+    pub kube_api_qps: f32,
+
+    /// How many requests may exceed --kube-api-qps for a moment, 0 to 10000.
+    ///
+    /// 0 means as many as --kube-api-qps allows in a second.
+    #[arg(long, value_name = "N", help_heading = "Load on the API server", default_value = "0", allow_negative_numbers = true, value_parser = values::burst)]
+    pub(crate) kube_api_burst: u32,
+
+    /// The address for metrics, health checks and the debug graph; 0 turns them off.
+    ///
+    /// Only loopback addresses are allowed. Other users than root and that of gc-daemon get only health checks and
+    /// metrics, unless they have the token from the log. With port 0, gc-daemon chooses a free port and prints the
+    /// address to standard output: {"metricsBindAddress":"127.0.0.1:40123","token":"TOKEN"}.
+    #[arg(
+        long,
+        value_name = "ADDRESS",
+        help_heading = "Metrics and health checks",
+        default_value = "127.0.0.1:10262",
+        value_parser = values::metrics_bind_address
+    )]
+    pub(crate) metrics_bind_address: MetricsBindAddress,
+
+    /// The HTTPS port for metrics, health checks and debug pages; 0 turns it off.
+    ///
+    /// Use this port for probes and Prometheus. Anyone can read the health checks on it. Every other page needs a
+    /// token or a client certificate, and the API server must allow its user to get the page's path.
+    #[arg(long, value_name = "PORT", help_heading = "Metrics and health checks", default_value = "0", allow_negative_numbers = true, value_parser = values::port)]
+    pub(crate) secure_port: u16,
+
+    /// The address for --secure-port; by default all IPv4 and IPv6 addresses.
+    #[arg(long, value_name = "ADDRESS", help_heading = "Metrics and health checks", default_value = "0.0.0.0", value_parser = values::bind_address)]
+    pub(crate) bind_address: IpAddr,
+
+    /// The certificate for --secure-port, in PEM; by default a self-signed one.
+    ///
+    /// Any intermediate certificates follow it in the same file. gc-daemon reloads the certificate and its key within
+    /// seconds after they change.
+    #[arg(long, value_name = "FILE", help_heading = "Metrics and health checks", value_parser = values::path)]
+    pub(crate) tls_cert_file: Option<PathBuf>,
+
+    /// The private key of --tls-cert-file, in PEM.
+    #[arg(long, value_name = "FILE", help_heading = "Metrics and health checks", value_parser = values::path)]
+    pub(crate) tls_private_key_file: Option<PathBuf>,
+
+    /// The oldest version of TLS that --secure-port accepts: VersionTLS12 or VersionTLS13.
+    ///
+    /// VersionTLS10 and VersionTLS11 mean VersionTLS12, because gc-daemon has no older version.
+    #[arg(long, value_name = "VERSION", help_heading = "Metrics and health checks", default_value = "VersionTLS12", value_parser = values::tls_version)]
+    pub(crate) tls_min_version: TlsVersion,
+
+    /// The authorities whose client certificates --secure-port accepts in the place of a token, in PEM.
+    ///
+    /// A certificate's common name is the user, and its organizations are the groups. A client that sends any other
+    /// certificate cannot connect. gc-daemon reloads the file within seconds after it changes.
+    #[arg(long, value_name = "FILE", help_heading = "Metrics and health checks", value_parser = values::path)]
+    pub(crate) client_ca_file: Option<PathBuf>,
+
+    /// How much is logged, from 0 to 10, as in Kubernetes.
+    ///
+    /// 0: start, stop, warnings, errors and deletions. 2: also each write and its reason. 4: also discovery and
+    /// watches. 5: also each decision. 8: also each request. The credentials for the API server are never
+    /// logged. The token for the pages of --metrics-bind-address is logged at the start.
+    ///
+    /// RUST_LOG sets levels by target, such as `warn` or `gc_client=trace`. From 2 on, this flag adds its lines to those.
+    #[arg(short, long = "v", value_name = "N", help_heading = "Logging", default_value = "0", allow_negative_numbers = true, value_parser = values::verbosity)]
+    pub verbosity: u8,
+
+    /// The format of the log: text or json.
+    ///
+    /// The log is written to standard error. In the format json, each line is an object with ts, level, target and msg.
+    #[arg(long, visible_alias = "logging-format", value_name = "FORMAT", help_heading = "Logging", default_value = "text", value_parser = values::log_format)]
+    pub log_format: LogFormat,
+
+    /// The file to which the journal is written, as JSON lines.
+    ///
+    /// The journal says why each object was deleted or changed. When the file reaches 50 MiB, it is renamed to FILE.1,
+    /// and the three newest old files are kept. Each instance needs its own file. The default is
+    /// $GC_DAEMON_JOURNAL_FILE, which the systemd service sets. Without a file, the journal is only in memory.
+    #[arg(long, value_name = "FILE", help_heading = "Logging", value_parser = values::path)]
+    pub(crate) journal_file: Option<PathBuf>,
+
+    /// Record the inputs of gc-daemon's decisions in this directory, for debugging.
+    ///
+    /// `gc-daemon replay DIR` repeats the decisions on any machine. A recording has metadata of all objects, and some
+    /// other fields of Jobs and namespaces; see docs/operating.md. It takes up to 640 MiB, or more with over 200,000
+    /// objects.
+    #[arg(long, value_name = "DIR", help_heading = "Logging", value_parser = values::path)]
+    pub(crate) record: Option<PathBuf>,
+
+    /// Stop when standard input closes.
+    ///
+    /// For programs that start gc-daemon as a child process, such as tests. If the parent process is killed, its end of
+    /// the pipe closes, and gc-daemon stops. Do not use this flag in a service, because its standard input is closed.
+    #[arg(long, value_name = "BOOL", help_heading = "Process", num_args = 0..=1, default_value = "false", default_missing_value = "true", value_parser = values::boolean)]
+    pub exit_with_stdin: bool,
+
+    /// A YAML file that sets flags, as in `concurrent-gc-syncs: 50`.
+    ///
+    /// Its keys are flag names without the leading hyphens. A flag on the command line replaces the value in the file,
+    /// even if the value is a list. Changes to cascade-limit, the scratch keys, orphan-wait-limit and v apply within
+    /// seconds. Other changes need a restart.
+    #[arg(long, value_name = "FILE", help_heading = "Process", value_parser = values::path)]
+    pub(crate) config: Option<PathBuf>,
+
     /// What may not be deleted with an owner until you confirm it, such as `data` or `data,1000`.
     ///
     /// A comma-separated list. `data` holds a deletion that includes a claim, a volume, a namespace,
@@ -128,7 +299,7 @@ pub struct Flags {
     #[arg(
         long,
         value_name = "LIST",
-        help_heading = "Garbage collection",
+        help_heading = "Cascade limit",
         value_delimiter = ',',
         allow_negative_numbers = true,
         value_parser = values::cascade_limit
@@ -139,20 +310,20 @@ pub struct Flags {
     ///
     /// Scratch data is exempt from --cascade-limit=data, but not from numbers. Its deletion causes no alert about data,
     /// and is not listed among the deleted volumes. A deletion that is held already stays held.
-    #[arg(long, value_name = "LIST", help_heading = "Garbage collection", value_delimiter = ',', value_parser = values::namespace_pattern)]
+    #[arg(long, value_name = "LIST", help_heading = "Cascade limit", value_delimiter = ',', value_parser = values::namespace_pattern)]
     pub(crate) scratch_namespaces: Vec<String>,
 
     /// Labels that mark scratch data, as KEY or KEY=VALUE; any one of them is enough.
     ///
     /// A label counts on the object itself, on its namespace, and on its direct or indirect owners.
-    #[arg(long, value_name = "LIST", help_heading = "Garbage collection", value_delimiter = ',', value_parser = values::label)]
+    #[arg(long, value_name = "LIST", help_heading = "Cascade limit", value_delimiter = ',', value_parser = values::label)]
     pub(crate) scratch_labels: Vec<String>,
 
     /// Kinds whose dependents have only scratch data, such as Job.batch.volcano.sh, or `none`.
     ///
     /// KIND.GROUP covers all direct and indirect dependents that have no other owner. KIND.GROUP:direct covers only the
     /// claims and Secrets that name such an owner themselves. The list replaces the default.
-    #[arg(long, value_name = "LIST", help_heading = "Garbage collection", value_delimiter = ',', value_parser = values::owner_kind)]
+    #[arg(long, value_name = "LIST", help_heading = "Cascade limit", value_delimiter = ',', value_parser = values::owner_kind)]
     #[arg(
         default_value = "Job.batch:direct,PipelineRun.tekton.dev:direct,TaskRun.tekton.dev:direct,Workflow.argoproj.io:direct"
     )]
@@ -239,177 +410,6 @@ pub struct Flags {
     /// This changes nothing, and it works with any cluster.
     #[arg(long, value_name = "BOOL", help_heading = "Finished Jobs", num_args = 0..=1, default_value = "false", default_missing_value = "true", value_parser = values::boolean)]
     pub ttl_list: bool,
-
-    /// The maximum number of requests per second, 0.1 to 10000; 0 means no limit.
-    ///
-    /// Usually no limit is needed: the number of requests at the same time is limited, and gc-daemon waits when the API
-    /// server is overloaded.
-    #[arg(long, value_name = "N", help_heading = "Load on the API server", default_value = "0", allow_negative_numbers = true, value_parser = values::qps)]
-    pub kube_api_qps: f32,
-
-    /// How many requests may exceed --kube-api-qps for a moment, 0 to 10000.
-    ///
-    /// 0 means as many as --kube-api-qps allows in a second.
-    #[arg(long, value_name = "N", help_heading = "Load on the API server", default_value = "0", allow_negative_numbers = true, value_parser = values::burst)]
-    pub(crate) kube_api_burst: u32,
-
-    /// Whether several instances elect a leader: true or false.
-    ///
-    /// Only the leader deletes objects. Another instance takes over when the leader stops. If the leader crashes, the
-    /// other instance first waits for the Lease to expire. Set this flag to false if you run a single instance against
-    /// a test API server.
-    #[arg(
-        long,
-        value_name = "BOOL",
-        help_heading = "Operation",
-        num_args = 0..=1,
-        default_value = "true",
-        default_missing_value = "true",
-        value_parser = values::boolean
-    )]
-    pub leader_elect: bool,
-
-    /// Log what would be deleted and why, but change nothing.
-    ///
-    /// This also works while another garbage collector runs. Objects that the other one deletes first are not logged.
-    /// The page /status and the end of the log have the verdict: whether others have deleted the same objects.
-    #[arg(
-        long,
-        value_name = "BOOL",
-        help_heading = "Operation",
-        num_args = 0..=1,
-        default_value = "false",
-        default_missing_value = "true",
-        value_parser = values::boolean
-    )]
-    pub dry_run: bool,
-
-    /// Do a dry run for this time, such as 10m, and exit with a code for its verdict.
-    ///
-    /// 0: others have deleted the same objects. 3: they have not. 4: the verdict is inconclusive. 5: no difference was
-    /// found, but not everything could be compared. While the verdict is inconclusive, the dry run goes on for up to 15
-    /// more seconds.
-    #[arg(long, value_name = "DURATION", help_heading = "Operation", allow_negative_numbers = true, value_parser = values::duration)]
-    pub dry_run_for: Option<Duration>,
-
-    /// How long the Lease must go without renewal before another instance takes over.
-    ///
-    /// A Lease stores whole seconds. The duration is rounded up, and is at least a second longer than
-    /// --leader-elect-renew-deadline.
-    #[arg(long, value_name = "DURATION", help_heading = "Operation", default_value = "15s", allow_negative_numbers = true, value_parser = values::duration)]
-    pub(crate) leader_elect_lease_duration: Duration,
-
-    /// How long the leader continues if it cannot renew the Lease.
-    #[arg(long, value_name = "DURATION", help_heading = "Operation", default_value = "10s", allow_negative_numbers = true, value_parser = values::duration)]
-    pub(crate) leader_elect_renew_deadline: Duration,
-
-    /// The time between two renewals of the Lease.
-    #[arg(long, value_name = "DURATION", help_heading = "Operation", default_value = "2s", allow_negative_numbers = true, value_parser = values::duration)]
-    pub(crate) leader_elect_retry_period: Duration,
-
-    /// The name of the Lease.
-    #[arg(long, value_name = "NAME", help_heading = "Operation", default_value = lease::DEFAULT_NAME, value_parser = values::object_name)]
-    pub(crate) leader_elect_resource_name: String,
-
-    /// The namespace of the Lease.
-    #[arg(long, value_name = "NAME", help_heading = "Operation", default_value = lease::DEFAULT_NAMESPACE, value_parser = values::namespace_name)]
-    pub(crate) leader_elect_resource_namespace: String,
-
-    /// The address for metrics, health checks and the debug graph; 0 turns them off.
-    ///
-    /// Only loopback addresses are allowed. Other users than root and that of gc-daemon get only health checks and
-    /// metrics, unless they have the token from the log. With port 0, gc-daemon chooses a free port and prints the
-    /// address to standard output: {"metricsBindAddress":"127.0.0.1:40123","token":"TOKEN"}.
-    #[arg(
-        long,
-        value_name = "ADDRESS",
-        help_heading = "Operation",
-        default_value = "127.0.0.1:10262",
-        value_parser = values::metrics_bind_address
-    )]
-    pub(crate) metrics_bind_address: MetricsBindAddress,
-
-    /// The HTTPS port for metrics, health checks and debug pages; 0 turns it off.
-    ///
-    /// Use this port for probes and Prometheus. Anyone can read the health checks on it. Every other page needs a
-    /// token or a client certificate, and the API server must allow its user to get the page's path.
-    #[arg(long, value_name = "PORT", help_heading = "Operation", default_value = "0", allow_negative_numbers = true, value_parser = values::port)]
-    pub(crate) secure_port: u16,
-
-    /// The address for --secure-port; by default all IPv4 and IPv6 addresses.
-    #[arg(long, value_name = "ADDRESS", help_heading = "Operation", default_value = "0.0.0.0", value_parser = values::bind_address)]
-    pub(crate) bind_address: IpAddr,
-
-    /// The certificate for --secure-port, in PEM; by default a self-signed one.
-    ///
-    /// Any intermediate certificates follow it in the same file. gc-daemon reloads the certificate and its key within
-    /// seconds after they change.
-    #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = values::path)]
-    pub(crate) tls_cert_file: Option<PathBuf>,
-
-    /// The private key of --tls-cert-file, in PEM.
-    #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = values::path)]
-    pub(crate) tls_private_key_file: Option<PathBuf>,
-
-    /// The oldest version of TLS that --secure-port accepts: VersionTLS12 or VersionTLS13.
-    ///
-    /// VersionTLS10 and VersionTLS11 mean VersionTLS12, because gc-daemon has no older version.
-    #[arg(long, value_name = "VERSION", help_heading = "Operation", default_value = "VersionTLS12", value_parser = values::tls_version)]
-    pub(crate) tls_min_version: TlsVersion,
-
-    /// The authorities whose client certificates --secure-port accepts in the place of a token, in PEM.
-    ///
-    /// A certificate's common name is the user, and its organizations are the groups. A client that sends any other
-    /// certificate cannot connect. gc-daemon reloads the file within seconds after it changes.
-    #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = values::path)]
-    pub(crate) client_ca_file: Option<PathBuf>,
-
-    /// The file to which the journal is written, as JSON lines.
-    ///
-    /// The journal says why each object was deleted or changed. When the file reaches 50 MiB, it is renamed to FILE.1,
-    /// and the three newest old files are kept. Each instance needs its own file. The default is
-    /// $GC_DAEMON_JOURNAL_FILE, which the systemd service sets. Without a file, the journal is only in memory.
-    #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = values::path)]
-    pub(crate) journal_file: Option<PathBuf>,
-
-    /// Record the inputs of gc-daemon's decisions in this directory, for debugging.
-    ///
-    /// `gc-daemon replay DIR` repeats the decisions on any machine. A recording has metadata of all objects, and some
-    /// other fields of Jobs and namespaces; see docs/operating.md#report-a-wrong-decision. It takes up to 640 MiB, or more with over 200,000
-    /// objects.
-    #[arg(long, value_name = "DIR", help_heading = "Operation", value_parser = values::path)]
-    pub(crate) record: Option<PathBuf>,
-
-    /// Stop when standard input closes.
-    ///
-    /// For programs that start gc-daemon as a child process, such as tests. If the parent process is killed, its end of
-    /// the pipe closes, and gc-daemon stops. Do not use this flag in a service, because its standard input is closed.
-    #[arg(long, value_name = "BOOL", help_heading = "Operation", num_args = 0..=1, default_value = "false", default_missing_value = "true", value_parser = values::boolean)]
-    pub exit_with_stdin: bool,
-
-    /// How much is logged, from 0 to 10, as in Kubernetes.
-    ///
-    /// 0: start, stop, warnings, errors and deletions. 2: also each write and its reason. 4: also discovery and
-    /// watches. 5: also each decision. 8: also each request. The credentials for the API server are never
-    /// logged. The token for the pages of --metrics-bind-address is logged at the start.
-    ///
-    /// RUST_LOG sets levels by target, such as `warn` or `gc_client=trace`. From 2 on, this flag adds its lines to those.
-    #[arg(short, long = "v", value_name = "N", help_heading = "Logging", default_value = "0", allow_negative_numbers = true, value_parser = values::verbosity)]
-    pub verbosity: u8,
-
-    /// The format of the log: text or json.
-    ///
-    /// The log is written to standard error. In the format json, each line is an object with ts, level, target and msg.
-    #[arg(long, visible_alias = "logging-format", value_name = "FORMAT", help_heading = "Logging", default_value = "text", value_parser = values::log_format)]
-    pub log_format: LogFormat,
-
-    /// A YAML file that sets flags, as in `concurrent-gc-syncs: 50`.
-    ///
-    /// Its keys are flag names without the leading hyphens. A flag on the command line replaces the value in the file,
-    /// even if the value is a list. Changes to cascade-limit, the scratch keys, orphan-wait-limit and v apply within
-    /// seconds. Other changes need a restart.
-    #[arg(long, value_name = "FILE", help_heading = "Operation", value_parser = values::path)]
-    pub(crate) config: Option<PathBuf>,
 
     /// A warning for each flag that was set but has no effect, because its controller is disabled.
     #[arg(skip)]

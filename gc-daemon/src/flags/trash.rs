@@ -11,7 +11,7 @@ pub(crate) struct TrashFlags {
     /// Let volumes outlive their claims for this time, such as 24h, and then destroy them.
     ///
     /// This needs the admission policy in deploy/trash.yaml, and concerns provisioned volumes with the reclaim policy
-    /// Delete. With 0, bound volumes are no longer kept. See docs/trash.md#which-disks-are-kept.
+    /// Delete. With 0, bound volumes are no longer kept. See docs/trash.md.
     #[arg(long, value_name = "DURATION", help_heading = "Trash", value_parser = values::whole_seconds)]
     pub(crate) keep_volumes_for: Option<Duration>,
 

@@ -13,7 +13,7 @@ const WORKERS: usize = 20;
 /// A single run may be this many times worse than the reference. Its time may be [`LUCK_S`] longer still.
 const RATIO_MAX: f64 = 1.5;
 const LUCK_S: f64 = 15.0;
-/// This seed exceeds the limit for the time; gc-core/crates/gc-fair/FAIRNESS.md#fairness says how many do. A few objects miss each window of a
+/// This seed exceeds the limit for the time; gc-core/crates/gc-fair/FAIRNESS.md says how many do. A few objects miss each window of a
 /// webhook that hangs, and the reference's last retry happens to come right after the repair.
 const KNOWN_LATER: u64 = 84;
 

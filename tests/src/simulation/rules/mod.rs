@@ -47,7 +47,7 @@ const fn insert(
 /// The first statement of `Pool::take`.
 const TAKE: &str = "if self.is_held_by(namespace, object) {";
 
-/// All rules that the simulation can show. gc-core/crates/gc-fair/FAIRNESS.md#fairness has their reasons.
+/// All rules that the simulation can show. gc-core/crates/gc-fair/FAIRNESS.md has their reasons.
 pub const RULES: &[Rule] = &[
     insert(
         "LateReadBreaksNothing",

@@ -88,7 +88,7 @@ const HANGING: Outage = Outage::new(Foreground, 100, 1).with(ReadsHangAfter(ms(0
 /// Objects whose owners take minutes to read, in more namespaces than have a slot for that.
 const MANY_OWNERS: Outage = spread(garbage(6, Cause::AbsentOwners(150))).with(SlowReads(ms(400)), 100);
 
-/// All trials. A healthy neighbor may wait for a second (F1, F2), unless gc-core/crates/gc-fair/FAIRNESS.md#fairness names its case as a limit.
+/// All trials. A healthy neighbor may wait for a second (F1, F2), unless gc-core/crates/gc-fair/FAIRNESS.md names its case as a limit.
 pub const TRIALS: &[Trial] = &[
     Trial {
         name: "beside_hanging_kind",

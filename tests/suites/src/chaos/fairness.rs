@@ -2,7 +2,7 @@
 //! (F1 to F3).
 //!
 //! During the attack, each scenario deletes owners in another namespace, and measures how long it takes until their
-//! dependents are deleted. The output calls this time *others' cascade*. `gc-core/crates/gc-fair/FAIRNESS.md#fairness` has the figures.
+//! dependents are deleted. The output calls this time *others' cascade*. `gc-core/crates/gc-fair/FAIRNESS.md` has the figures.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;

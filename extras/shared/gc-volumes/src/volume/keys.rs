@@ -1,4 +1,4 @@
-//! The labels and annotations that our programs put on a volume. docs/trash.md#which-disks-are-kept has their formats.
+//! The labels and annotations that our programs put on a volume. FORMAT.md has their formats.
 
 /// The label by which the admission policy selects a volume; see [`Mark`](super::Mark).
 pub const LABEL: &str = "gc-daemon/trash";

@@ -15,7 +15,7 @@ use crate::finding::{Cause, Evidence, Finding};
 use crate::price::Cost;
 
 impl Diagnosis {
-    /// The fields that docs/kubectl-gc.md describes.
+    /// The fields that gc-cli/JSON.md describes.
     pub fn to_json(&self, style: Style<'_>) -> Value {
         let mut fields = match &self.verdict {
             Verdict::Terminating { since_s, outlook } => {

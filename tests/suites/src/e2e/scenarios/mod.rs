@@ -184,7 +184,7 @@ const LAST: &[Scenario] = &[
     own("odd_name_ends_a_page", hostile::odd_name_ends_a_page).only_on_rig(LOAD).not_for_reference(),
     // Runs last on the rig, because it leaves an object behind that the API server cannot decode or delete.
     // kube-controller-manager stops collecting that object's kind.
-    // Older API servers do not end their watches at such an object; see tests/COMPATIBILITY.md#compatibility.
+    // Older API servers do not end their watches at such an object; see tests/COMPATIBILITY.md.
     own("undecodable_object", hostile::undecodable_object)
         .only_on_rig("it counts the lists of all clients")
         .not_for_reference()

@@ -18,7 +18,7 @@ use crate::support::json::ValueExt;
 use crate::support::poll::eventually;
 use crate::support::process::{Process, is_installed, output, tied};
 
-/// The patch release that is built for each minor version. `tests/COMPATIBILITY.md#compatibility` has the test results for these
+/// The patch release that is built for each minor version. `tests/COMPATIBILITY.md` has the test results for these
 /// releases.
 const RELEASES: [&str; 7] =
     ["v1.29.4", "v1.32.3", "v1.34.4", "v1.35.4", "v1.36.3", "v1.37.3", DEFAULT_RELEASE];

@@ -18,7 +18,7 @@ use crate::support::poll::{Poll, eventually};
 use crate::support::process::{Process, tied};
 use crate::support::rig::{self, Program, Rig, start_controllers};
 
-/// The example in docs/prevent.md#hold-back-dangerous-deletions.
+/// The example in docs/prevent.md.
 const LIMIT: &str = "--cascade-limit=data,1000,pods=500";
 pub const NAMESPACE: &str = "shop";
 

@@ -1,4 +1,4 @@
-//! Installs and removes gc-daemon with the steps of deploy/DETAILS.md.
+//! Installs and removes gc-daemon with the steps of docs/node.md.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! Scenarios that need a kubelet. The collector is gc-daemon's image on kind's node, installed as in deploy/DETAILS.md.
+//! Scenarios that need a kubelet. The collector is gc-daemon's image on kind's node, installed as in docs/node.md.
 
 mod install;
 mod restart;

@@ -1,4 +1,4 @@
-//! What `deploy/protection.yaml` prevents, and what it does not. docs/prevent.md#protect-objects-with-a-label has the same cases.
+//! What `deploy/protection.yaml` prevents, and what it does not. docs/prevent.md has the same cases.
 
 mod policy;
 mod rescue;

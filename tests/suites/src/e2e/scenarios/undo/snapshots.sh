@@ -83,7 +83,7 @@ damage_replicas() { for replica in 0 1; do echo damaged > "../disks/$(volume $re
 
 # Prints the code block number $1 of the manual's section, for this namespace.
 going_back_block() {
-    sed -n '/^### Go back to a snapshot/,/^## /p' "$DOCS/rescue.md" |
+    sed -n '/^### Go back to a snapshot/,/^## /p' "$DOCS/undo.md" |
         awk -v block="$1" '/^```/ { fences++; next } fences == 2 * block - 1' |
         sed "s/^[$] //; s/shop/$ns/; s/FILE/accident.yaml/"
 }

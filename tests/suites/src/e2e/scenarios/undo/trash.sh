@@ -9,7 +9,7 @@ has_count() {
     names=$(k get "$1" -o name) && [[ $(grep -c /n <<< "$names") == "$2" ]]
 }
 
-# Prints all that a reader without the key gets from these files of a trash. docs/trash.md describes their format.
+# Prints all that a reader without the key gets from these files of a trash. The FORMAT.md of gc-trash describes them.
 read_without_key() {
     local header payload
     cat "$@" | while read -r header _ payload; do
