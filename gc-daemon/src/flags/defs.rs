@@ -287,11 +287,11 @@ pub struct Flags {
 
     /// What may not be deleted with an owner until you confirm it, such as `data` or `data,1000`.
     ///
-    /// A comma-separated list. `data` holds a deletion that includes a claim, a volume, a namespace,
-    /// a definition that has objects, or an object whose finalizer destroys data. It also holds Secrets if nobody was
+    /// A comma-separated list. `data` holds a deletion that includes a PVC, a PV, a namespace,
+    /// a CRD that has objects, or an object whose finalizer destroys data. It also holds Secrets if nobody was
     /// seen to delete their owner. N limits the total, and RESOURCE=N limits one resource, by its plural, singular or
     /// short name. If an owner's direct and indirect dependents exceed a limit, all are held until you keep them or
-    /// confirm their deletion with `kubectl gc held`. The claims of pods' ephemeral volumes count only towards the
+    /// confirm their deletion with `kubectl gc held`. The PVCs of pods' ephemeral volumes count only towards the
     /// total. `restored=N` is a limit per namespace for objects that appear when their owners are already gone, as
     /// after a restore from a backup. `pods=100:5%` holds a deletion only if it affects more than 100 pods and more
     /// than 5% of all pods. There is no limit by default. Intended deletions are held too; exempt routine ones from
@@ -309,7 +309,7 @@ pub struct Flags {
     /// Namespaces that have only scratch data, such as `ci,preview-*`.
     ///
     /// Scratch data is exempt from --cascade-limit=data, but not from numbers. Its deletion causes no alert about data,
-    /// and is not listed among the deleted volumes. A deletion that is held already stays held.
+    /// and is not listed among the deleted PVs. A deletion that is held already stays held.
     #[arg(long, value_name = "LIST", help_heading = "Cascade limit", value_delimiter = ',', value_parser = values::namespace_pattern)]
     pub(crate) scratch_namespaces: Vec<String>,
 
@@ -322,7 +322,7 @@ pub struct Flags {
     /// Kinds whose dependents have only scratch data, such as Job.batch.volcano.sh, or `none`.
     ///
     /// KIND.GROUP covers all direct and indirect dependents that have no other owner. KIND.GROUP:direct covers only the
-    /// claims and Secrets that name such an owner themselves. The list replaces the default.
+    /// PVCs and Secrets that name such an owner themselves. The list replaces the default.
     #[arg(long, value_name = "LIST", help_heading = "Cascade limit", value_delimiter = ',', value_parser = values::owner_kind)]
     #[arg(
         default_value = "Job.batch:direct,PipelineRun.tekton.dev:direct,TaskRun.tekton.dev:direct,Workflow.argoproj.io:direct"
@@ -395,7 +395,7 @@ pub struct Flags {
     /// Resources that --ttl-config may delete although they are not Jobs.
     ///
     /// Separate the resources with commas. Without this flag, --ttl-config cannot delete cluster-scoped resources,
-    /// namespaces, secrets, volumes and the like, or objects in a phase such as Running or Ready.
+    /// namespaces, Secrets, PVs and the like, or objects in a phase such as Running or Ready.
     #[arg(
         long,
         value_name = "LIST",

@@ -8,17 +8,17 @@ use super::values;
 #[derive(Clone, Debug, PartialEq, clap::Args)]
 #[group(skip)]
 pub(crate) struct TrashFlags {
-    /// Let volumes outlive their claims for this time, such as 24h, and then destroy them.
+    /// Let PVs outlive their PVCs for this time, such as 24h, and then destroy them.
     ///
-    /// This needs the admission policy in deploy/trash.yaml, and concerns provisioned volumes with the reclaim policy
-    /// Delete. With 0, bound volumes are no longer kept. See docs/trash.md.
+    /// This needs the admission policy in deploy/trash.yaml, and concerns provisioned PVs with the reclaim policy
+    /// Delete. With 0, bound PVs are no longer kept. See docs/trash.md.
     #[arg(long, value_name = "DURATION", help_heading = "Trash", value_parser = values::whole_seconds)]
     pub(crate) keep_volumes_for: Option<Duration>,
 
-    /// The storage classes whose volumes are kept; by default *, which is all whose storage is not used again.
+    /// The storage classes whose PVs are kept; by default *, which is all whose storage is not used again.
     ///
-    /// Name a class only if no later volume of it can get the storage of an earlier one. Otherwise, new
-    /// claims can lose their data. To keep one more class than by default, write '*,NAME'.
+    /// Name a class only if no later PV of it can get the storage of an earlier one. Otherwise, new
+    /// PVCs can lose their data. To keep one more class than by default, write '*,NAME'.
     #[arg(long, value_name = "LIST", help_heading = "Trash", value_delimiter = ',', value_parser = values::object_name_or_all)]
     pub(crate) keep_volumes_classes: Vec<String>,
 
