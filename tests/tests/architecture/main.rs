@@ -393,11 +393,12 @@ fn time_series() -> BTreeSet<String> {
 fn r11_alerts_dashboard_and_docs_use_existing_metrics() {
     let known = time_series();
     let prefixes: BTreeSet<&str> = known.iter().filter_map(|name| name.split('_').next()).collect();
-    let files = ["docs", "docs/dev", "deploy/monitoring"]
-        .map(|folder| fs::read_dir(root().join(folder)).unwrap());
+    let files =
+        ["docs", "docs/dev", "deploy/monitoring"].map(|folder| fs::read_dir(root().join(folder)).unwrap());
     let paths = files.into_iter().flatten().map(|entry| entry.unwrap().path()).filter(|path| path.is_file());
     // The hazards name tests and modules, some of which begin like metrics.
-    let paths = paths.filter(|path| !path.ends_with("hazards.md")).chain([root().join("gc-daemon/METRICS.md")]);
+    let paths =
+        paths.filter(|path| !path.ends_with("hazards.md")).chain([root().join("gc-daemon/METRICS.md")]);
     for path in paths.filter(|path| path.extension().is_none_or(|extension| extension != "png")) {
         let text = fs::read_to_string(&path).unwrap();
         let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');

@@ -22,7 +22,9 @@ impl CertificateCheck {
         context.metrics.account().certificate_expiry = expiry;
         let Some(expiry) = expiry else { return };
         if let Some(warning) = self.take_warning(expiry, Timestamp::now()) {
-            warn!("{warning}; renew it in the kubeconfig and restart gc-daemon, as in docs/alerts.md#gcdaemoncertificateexpires");
+            warn!(
+                "{warning}; renew it in the kubeconfig and restart gc-daemon, as in docs/alerts.md#gcdaemoncertificateexpires"
+            );
         }
     }
 
