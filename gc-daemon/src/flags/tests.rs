@@ -50,9 +50,9 @@ fn r1_every_flag_with_and_without_equals() {
         gc_ignored_resources: [
         "pods",
         "jobs.batch",
+        leader_elect: false,
         kube_api_qps: 2.5,
         kube_api_burst: 9,
-        leader_elect: false,
         [::1]:99,
         verbosity: 4,
         log_format: Json,
