@@ -396,7 +396,8 @@ fn r11_alerts_dashboard_and_docs_use_existing_metrics() {
     let files =
         ["docs", "docs/dev", "deploy/monitoring"].map(|folder| fs::read_dir(root().join(folder)).unwrap());
     let paths = files.into_iter().flatten().map(|entry| entry.unwrap().path()).filter(|path| path.is_file());
-    // The hazards name tests and modules, some of which begin like metrics.
+    // The hazards and the upgrade steps name tests and modules, some of which begin like metrics.
+    let paths = paths.filter(|path| !path.ends_with("upgrade.md"));
     let paths =
         paths.filter(|path| !path.ends_with("hazards.md")).chain([root().join("gc-daemon/METRICS.md")]);
     for path in paths.filter(|path| path.extension().is_none_or(|extension| extension != "png")) {

@@ -19,9 +19,9 @@ fn the_type_decides_what_is_a_command() {
 }
 
 #[test]
-fn narrow_last_columns_continue_below() {
+fn only_a_listing_continues_below() {
     let rows = vec![vec!["configmaps".into(), "one two three".into()]];
-    assert_eq!(render(20, Block::Table("", rows.clone())), "configmaps   one two\n    three\n");
+    assert_eq!(render(20, Block::Table("", rows.clone())), "configmaps   one two three\n");
     assert_eq!(render(20, Block::Listing("", rows)), "configmaps\n    one two three\n");
 }
 

@@ -4,7 +4,7 @@ use gc_api::ObjectExt;
 use gc_api::json::Json;
 use serde_json::Value;
 
-use crate::decide::hold::{is_deletion_refused, waits_for_controller};
+use crate::decide::terminating::{is_deletion_refused, waits_for_controller};
 use crate::key::{Key, is_custom};
 use crate::live::deployers::is_pruning;
 use crate::object::set;

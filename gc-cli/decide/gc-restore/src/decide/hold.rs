@@ -3,11 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use gc_api::ObjectExt;
 use gc_api::json::{items, text};
-use gc_api::{
-    CLAIM_FINALIZER, DEFINITION_FINALIZER, FOREGROUND_FINALIZER, ORPHAN_FINALIZER, ObjectExt,
-    VOLUME_FINALIZER,
-};
 use gc_assess::pruned_by;
 use gc_loss::{Class, Rule};
 use serde_json::Value;
@@ -16,6 +13,7 @@ use crate::decide::access::{Grant, pod_of};
 use crate::decide::cleanup;
 use crate::decide::findings::{Blocker, HoldFinding, Stake};
 use crate::decide::mentions::mentions;
+use crate::decide::terminating::{is_deletion_refused, waits_for_controller};
 use crate::key::{Key, NAMESPACE, is_custom};
 use crate::live::cluster::Live;
 use crate::live::deployers::{is_pruning, pruner_of};
@@ -23,16 +21,6 @@ use crate::object::contains;
 use crate::saved::archive::{Archive, Item};
 use crate::saved::claims::with_owners;
 use crate::saved::order::webhook_services;
-
-/// The finalizers that the control plane removes, and no workload.
-const BUILT_IN: [&str; 6] = [
-    FOREGROUND_FINALIZER,
-    ORPHAN_FINALIZER,
-    DEFINITION_FINALIZER,
-    CLAIM_FINALIZER,
-    VOLUME_FINALIZER,
-    "batch.kubernetes.io/job-tracking",
-];
 
 /// A more recent deletion can be part of the accident: somebody may have deleted its controller to stop it.
 const STUCK_AFTER_S: i64 = 3_600;
@@ -56,11 +44,6 @@ pub struct Hold {
     pub started: BTreeSet<Key>,
     /// A clause that says why the deletion cannot finish, whatever is restored.
     pub obstacle: Option<String>,
-}
-
-/// Whether only a workload removes this finalizer.
-pub fn waits_for_controller(finalizer: &str) -> bool {
-    !BUILT_IN.contains(&finalizer)
 }
 
 pub(crate) fn holds(
@@ -135,13 +118,6 @@ pub(crate) fn can_be_needed(key: &Key) -> bool {
 fn is_awaited(archive: &Archive, live: &Live, key: &Key) -> bool {
     archive.find(key).is_some()
         || archive.items.iter().any(|item| pruner_of(archive, live, item) == Some(key))
-}
-
-/// Whether the operator of a terminating object reports that it waits for something to be deleted first.
-pub fn is_deletion_refused(object: &Value) -> bool {
-    let mut conditions = items(&object["status"]["conditions"]).iter();
-    object.is_terminating()
-        && conditions.any(|it| it["type"] == "DeletionIsBlocked" && it["status"] == "True")
 }
 
 /// The items for which a restore would wait in vain, because their operator refuses a deletion.

@@ -21,6 +21,7 @@ pub(crate) mod review;
 pub(crate) mod rollout;
 pub(crate) mod stale_status;
 pub(crate) mod status;
+pub(crate) mod terminating;
 pub(crate) mod write;
 
 use serde_json::Value;
