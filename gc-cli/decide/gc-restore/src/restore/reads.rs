@@ -8,7 +8,7 @@ use gc_read::{Api, read_objects};
 use gc_volumes::{DiskLoss, Volume};
 use serde_json::{Value, json};
 
-use crate::decide::hold::waits_for_controller;
+use crate::decide::terminating::waits_for_controller;
 use crate::disks::storage::{disk_loss, list_snapshot_api, pods_by_claim};
 use crate::key::Key;
 use crate::saved::helm_history::Release;
