@@ -39,16 +39,14 @@ pub fn takes_over(world: &mut World<'_>) -> Result<()> {
 
     let fourth = start(world, ON_STANDBY)?;
     third.process.signal("STOP")?;
-    world.wait_for_instance_page(&fourth, ROLE, LEADS)?;
+    wait_after_expiry(world, &fourth, LEADS)?;
     let fifth = start(world, ON_STANDBY)?;
     // Pause the new leader too, so that no instance may write. When the former leader resumes, it must not delete the
     // garbage.
     fourth.process.signal("STOP")?;
     let garbage = world.garbage(&kinds::config_map(), "after-pause").create()?;
     third.process.signal("CONT")?;
-    // It knows of no leader, and so is not ready, until it has read the Lease again.
-    world.eventually("the former leader is ready", |_| Ok(Poll::done_if_ok(third.page(ROLE))))?;
-    world.wait_for_instance_page(&third, ROLE, ON_STANDBY)?;
+    wait_after_expiry(world, &third, ON_STANDBY)?;
     sleep(Duration::from_secs(2) * factor(world))?;
     if garbage.state(world.api())?.is_none() {
         return Err(Failure::new("the former leader has deleted an object after its pause"));
@@ -57,6 +55,18 @@ pub fn takes_over(world: &mut World<'_>) -> Result<()> {
     world.all_gone(&[&garbage])?;
     // The leader gives up the Lease, so that later scenarios need not wait for it.
     [fifth, third, fourth].into_iter().try_for_each(|instance| instance.terminate(DEADLINE))
+}
+
+/// Waits until `instance` is ready and has this role. From the end of the Lease that it knows until its next request for
+/// the Lease, it knows of no leader, and so is not ready.
+fn wait_after_expiry(world: &mut World<'_>, instance: &Collector, role: &str) -> Result<()> {
+    world.eventually(&format!("{ROLE} says {role:?}"), |_| {
+        Ok(match instance.page(ROLE) {
+            Ok(page) if page.contains(role) => Poll::Done(()),
+            Ok(page) => Poll::NotYet(page),
+            Err(failure) => Poll::NotYet(failure.to_string()),
+        })
+    })
 }
 
 fn factor(world: &World<'_>) -> u32 {
