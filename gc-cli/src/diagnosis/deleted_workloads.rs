@@ -68,7 +68,7 @@ fn in_history(
     since_s: i64,
     style: &Style,
 ) -> Vec<Deleted> {
-    let sources = match Sources::find(cluster, connection, None) {
+    let sources = match Sources::of_built_in(cluster, connection) {
         Ok(sources) => sources,
         Err(failure) => {
             note_failure(cluster, failure.to_string());

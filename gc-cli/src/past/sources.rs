@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use gc_api::is_built_in;
 use gc_client::{ApiResource, Error};
 use gc_past::{Past, Place};
 use gc_undo::{Answer, Gap, Query, Record, Records, Scope, Selection, Wanted};
@@ -95,6 +96,15 @@ impl Sources {
             Daemon::new(url).is_ok_and(|daemon| daemon.flag("trash-dir").is_some_and(|it| !it.is_empty()))
         };
         Sources::beside(cluster, || Trash::open(cluster, connection, daemon.filter(has_trash), None))
+    }
+
+    /// Like [`Sources::find`], for a search of built-in resources only. That saves the list of all CRDs.
+    pub(crate) fn of_built_in(cluster: &Cluster, connection: &Connection) -> Result<Sources, Failure> {
+        let mut resources = resources(cluster);
+        resources.retain(|resource| is_built_in(&resource.group));
+        let (server, trash) =
+            both(|| open_with(cluster, resources.clone()), || Trash::open(cluster, connection, None, None));
+        Ok(Sources { server: server?, trash: trash.transpose() })
     }
 
     /// Opens the server's past while `open_trash` runs.
