@@ -98,6 +98,16 @@ fn x3_failed_search_for_a_deleted_controller_is_reported() {
 }
 
 #[test]
+fn x3_trash_that_was_not_searched_for_a_deleted_controller_is_reported() {
+    let front = deleted_together("other-operator");
+    assert!(!run(&front, "why cm/a").0.contains("trash"));
+
+    // The key shows that the cluster has a trash, whose pod is missing.
+    front.with(|server| apply(server, Timestamp::now(), "secret/gc-daemon-trash @kube-system"));
+    assert_has(&on_one_line(&run(&front, "why cm/a").0), &["deleted workloads", "no pod of it was found"]);
+}
+
+#[test]
 fn x1_foreground_owner_names_the_wrong_kind_in_a_dependent() {
     let (front, then) = start(
         "define Issuer issuers.example.com\ndefine ClusterIssuer clusterissuers.example.com cluster

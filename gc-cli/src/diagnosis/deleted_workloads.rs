@@ -75,6 +75,9 @@ fn in_history(
             return Vec::new();
         }
     };
+    if let Some(failure) = sources.trash_error() {
+        note_failure(cluster, format!("the trash was not searched: {failure}"));
+    }
     let types = resources.iter().map(|resource| Wanted::new(resource, "")).collect();
     let selection = Selection { types, since_s: Some(since_s), ..Selection::default() };
     let history = past::search_narrowly(cluster, &sources, selection, style);

@@ -98,13 +98,11 @@ impl Sources {
         Sources::beside(cluster, || Trash::open(cluster, connection, daemon.filter(has_trash), None))
     }
 
-    /// Like [`Sources::find`], for a search of built-in resources only. That saves the list of all CRDs.
+    /// Like [`Sources::find`], for a search of built-in resources only. It does not have to list the CRDs.
     pub(crate) fn of_built_in(cluster: &Cluster, connection: &Connection) -> Result<Sources, Failure> {
         let mut resources = resources(cluster);
         resources.retain(|resource| is_built_in(&resource.group));
-        let (server, trash) =
-            both(|| open_with(cluster, resources.clone()), || Trash::open(cluster, connection, None, None));
-        Ok(Sources { server: server?, trash: trash.transpose() })
+        Sources::of_resources(cluster, &resources, || Trash::open(cluster, connection, None, None))
     }
 
     /// Opens the server's past while `open_trash` runs.
@@ -112,8 +110,15 @@ impl Sources {
         cluster: &Cluster,
         open_trash: impl FnOnce() -> Result<Option<Trash>, Failure>,
     ) -> Result<Sources, Failure> {
-        let resources = stored_resources(cluster);
-        let (server, trash) = both(|| open_with(cluster, resources.clone()), open_trash);
+        Sources::of_resources(cluster, &stored_resources(cluster), open_trash)
+    }
+
+    fn of_resources(
+        cluster: &Cluster,
+        resources: &[ApiResource],
+        open_trash: impl FnOnce() -> Result<Option<Trash>, Failure>,
+    ) -> Result<Sources, Failure> {
+        let (server, trash) = both(|| open_with(cluster, resources.to_vec()), open_trash);
         Ok(Sources { server: server?, trash: trash.transpose() })
     }
 
@@ -134,8 +139,12 @@ impl Sources {
 
     /// A sentence if the cluster has a trash that cannot be opened.
     pub(crate) fn trash_failure(&self) -> Option<String> {
-        let failure = self.trash.as_ref()?.as_ref().err().filter(|_| !self.is_trash_hidden())?;
-        Some(format!("The trash was not searched: {failure}."))
+        self.trash_error().map(|failure| format!("The trash was not searched: {failure}."))
+    }
+
+    /// The reason, if the cluster has a trash that cannot be opened.
+    pub(crate) fn trash_error(&self) -> Option<&Failure> {
+        self.trash.as_ref()?.as_ref().err().filter(|_| !self.is_trash_hidden())
     }
 }
 

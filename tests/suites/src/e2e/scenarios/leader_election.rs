@@ -57,8 +57,8 @@ pub fn takes_over(world: &mut World<'_>) -> Result<()> {
     [fifth, third, fourth].into_iter().try_for_each(|instance| instance.terminate(DEADLINE))
 }
 
-/// Waits until `instance` is ready and has this role. From the end of the Lease that it knows until its next request for
-/// the Lease, it knows of no leader, and so is not ready.
+/// Waits until `instance` is ready and has this role. When the Lease expires, the instance knows of no leader until it
+/// reads the Lease again, so it may report for a moment that it is not ready.
 fn wait_after_expiry(world: &mut World<'_>, instance: &Collector, role: &str) -> Result<()> {
     world.eventually(&format!("{ROLE} says {role:?}"), |_| {
         Ok(match instance.page(ROLE) {
